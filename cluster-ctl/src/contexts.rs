@@ -2,6 +2,7 @@
 
 use crate::platform;
 use crate::{failure::Failure, hidden_text::HiddenText};
+use cluster_client::api_types::core::text;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -21,6 +22,7 @@ const DEFAULT_HOST: &str = "/ip4/127.0.0.1/tcp/9094";
 
 /// How to reach a cluster. The fields are those of the global flags.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Context {
     pub(crate) host: String,
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -41,6 +43,7 @@ impl Context {
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Contexts {
     pub(crate) current: Option<String>,
     #[serde(default, rename = "contexts")]
@@ -57,11 +60,12 @@ impl Contexts {
         let failed = |problem: &dyn Display| {
             Failure::client("reading contexts", format!("{}: {problem}", path.display()))
         };
-        let text = fs::read_to_string(&path).map_err(|error| failed(&error))?;
+        let bytes = fs::read(&path).map_err(|error| failed(&error))?;
+        let text = text::decode(&bytes).map_err(|error| failed(&error))?;
         // The parser's message quotes the line, which may have a password.
         toml::from_str(&text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            failed(&format!("line {} is not valid", before.matches('\n').count() + 1))
+            failed(&format!("line {} is not valid, or has an unknown key", before.matches('\n').count() + 1))
         })
     }
 

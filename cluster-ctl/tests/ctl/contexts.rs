@@ -106,3 +106,15 @@ async fn a_damaged_file_is_not_quoted_and_does_not_stop_a_script_that_names_its_
     assert!(said.contains("line 2") && !said.contains("hunter2"), "{said}");
     assert_eq!(user.ok(&format!("--host {work} version")).await, "work none");
 }
+
+#[tokio::test]
+async fn an_unknown_key_is_an_error() {
+    let (user, work) = (User::new(), peer("work").await);
+    user.ok(&format!("context add work --host {work}")).await;
+    let stored = fs::read_to_string(user.file()).unwrap();
+    for text in [format!("current-context = \"work\"\n{stored}"), format!("{stored}basic-auth = \"a:b\"\n")] {
+        fs::write(user.file(), text).unwrap();
+        let said = user.run("--context work version", "").await.unwrap_err();
+        assert!(said.contains("unknown key"), "{said}");
+    }
+}
