@@ -2,7 +2,7 @@
 
 use crate::commands::Cli;
 use clap::{CommandFactory, FromArgMatches};
-use cluster_cli::{Program, Sections, Stop};
+use cluster_cli::{FlagsOfGo, Program, Sections, Stop};
 use std::ffi::OsString;
 
 const NAMES: [&str; 2] = ["cluster-ctl", "ipfs-cluster-ctl"];
@@ -19,10 +19,27 @@ const SECTIONS: Sections = &[
     ("SETUP", &["context", "completions", "man"]),
 ];
 
+const FLAGS_OF_GO: FlagsOfGo = &[
+    ("", &["host", "secret", "encoding", "timeout", "basic-auth"]),
+    ("add", &["name", "replication-min", "replication-max", "expire-in", "allocations", "wait-timeout"]),
+    ("add", &["format", "layout", "chunker", "cid-version", "hash"]),
+    (
+        "pin add",
+        &["name", "replication", "replication-min", "replication-max", "expire-in", "allocations", "mode"],
+    ),
+    ("pin add", &["wait-limit", "wait-timeout"]),
+    ("pin rm", &["wait-limit", "wait-timeout"]),
+    ("pin update", &["name", "expire-in", "wait-limit", "wait-timeout"]),
+    ("pin ls", &["filter"]),
+    ("status", &["filter"]),
+    ("health graph", &["file"]),
+];
+
 /// Builds the command-line parser. `called_as` is `argv[0]`.
 pub(crate) fn program(called_as: &str) -> Program {
     Program::new(Cli::command().version(env!("CARGO_PKG_VERSION")), called_as, NAMES, DESCRIPTION)
         .with_sections(SECTIONS)
+        .with_flags_of_go(FLAGS_OF_GO)
 }
 
 /// Parses the arguments after the program's name.

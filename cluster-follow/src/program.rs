@@ -2,7 +2,7 @@
 
 use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
-use cluster_cli::Program;
+use cluster_cli::{FlagsOfGo, Program};
 use cluster_config::{Environment, program_folder};
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
@@ -43,6 +43,8 @@ const DESCRIPTION: &str = "Follows clusters that others publish: the IPFS daemon
 Without arguments it lists the configured clusters. \"<clusterName> init <URL>\" configures one,\n\
 \"<clusterName> run\" follows it, and \"<clusterName>\" alone shows its state.";
 
+const FLAGS_OF_GO: FlagsOfGo = &[("", &["config"]), ("init", &["gateway"]), ("run", &["init", "gateway"])];
+
 /// Parses the command line. For help, version or a usage error, prints the message and returns the exit code as `Err`.
 pub(crate) fn parse(
     mut words: impl Iterator<Item = OsString>,
@@ -50,7 +52,8 @@ pub(crate) fn parse(
 ) -> Result<Parsed, ExitCode> {
     let called_as = words.next().unwrap_or_default();
     let called_as = called_as.to_string_lossy();
-    let program = Program::new(command(&called_as), &called_as, NAMES, DESCRIPTION);
+    let program =
+        Program::new(command(&called_as), &called_as, NAMES, DESCRIPTION).with_flags_of_go(FLAGS_OF_GO);
     let (name, words) = take_name(words);
     // Exit with 1 on an invalid flag so that scripts notice, even though the Go binary exits with 0.
     let matches = program.parse(words.into_iter()).map_err(|stop| stop.report())?;

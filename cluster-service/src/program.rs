@@ -2,7 +2,7 @@
 
 use crate::arguments::{Arguments, Verb};
 use clap::{CommandFactory, FromArgMatches};
-use cluster_cli::{Program, Stop};
+use cluster_cli::{FlagsOfGo, Program, Stop};
 use cluster_config::{Environment, program_folder};
 use cluster_daemon::Command;
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
@@ -34,13 +34,23 @@ Runs a peer of a cluster. The peers share a pinset, and make their IPFS daemons 
 \"init\" creates configuration and identity, \"config\" checks or changes it, \"daemon\" runs the peer, and\n\
 \"state\" exports, imports or repairs the pinset of a stopped one.";
 
+const FLAGS_OF_GO: FlagsOfGo = &[
+    ("", &["config", "loglevel"]),
+    ("init", &["consensus", "datastore", "peers"]),
+    ("daemon", &["bootstrap"]),
+    ("state crdt dot", &["file"]),
+    ("state export", &["file"]),
+    ("state import", &["replication-min", "replication-max", "allocations"]),
+];
+
 /// Parses the command line. For help, version or a usage error, prints the message and returns the exit code as `Err`.
 pub(crate) fn parse(
     mut words: impl Iterator<Item = OsString>,
     environment: &Environment,
 ) -> Result<Parsed, ExitCode> {
     let called_as = words.next().unwrap_or_default();
-    let program = Program::new(Arguments::command(), &called_as.to_string_lossy(), NAMES, DESCRIPTION);
+    let program = Program::new(Arguments::command(), &called_as.to_string_lossy(), NAMES, DESCRIPTION)
+        .with_flags_of_go(FLAGS_OF_GO);
     let matches = program.parse(words).map_err(|stop| answer(stop, &program))?;
     let parsed = Arguments::from_arg_matches(&matches).map_err(|error| {
         let _ = error.print();

@@ -30,12 +30,42 @@ fn flags_may_have_one_dash_and_may_follow_arguments() {
 }
 
 #[test]
-fn the_last_of_a_repeated_flag_counts() {
+fn the_last_value_of_a_flag_of_go_counts() {
     let line = "--enc json --enc text pin add --name a --wait --rmin 1 --name b --wait --rmin 2 --metadata a=b bafkqaaa -metadata c=d";
     let cli = words(line).unwrap();
     let Command::Pin(PinCommand::Add(args)) = cli.command else { panic!() };
     assert_eq!((cli.global.encoding(), args.name.as_str(), args.replication_min), ("text", "b", 2));
     assert_eq!(args.metadata, ["a=b", "c=d"]);
+}
+
+#[test]
+fn another_flag_is_refused_with_a_second_value() {
+    for line in
+        ["pin rm --name a --name b", "pin rm --name a --where-name b", "--context a pin ls --context b"]
+    {
+        assert!(matches!(words(line), Err(Stop::Usage(text)) if text.contains("takes one value")), "{line}");
+    }
+    assert!(words("pin rm --name a --name a").is_ok());
+}
+
+#[test]
+fn a_switch_is_off_if_it_is_last_given_as_false() {
+    let Command::Pin(PinCommand::Add(args)) = words("pin add --wait --wait=false bafkqaaa").unwrap().command
+    else {
+        panic!()
+    };
+    assert!(!args.wait.wait);
+}
+
+#[test]
+fn each_flag_of_go_exists() {
+    let root = Cli::command();
+    for (path, longs) in FLAGS_OF_GO {
+        let command = path.split_whitespace().fold(&root, |group, name| group.find_subcommand(name).unwrap());
+        for long in *longs {
+            assert!(command.get_arguments().any(|arg| arg.get_long() == Some(long)), "{path} --{long}");
+        }
+    }
 }
 
 #[test]

@@ -76,6 +76,28 @@ async fn a_folder_is_sent_as_it_is_on_the_disk() {
 }
 
 #[tokio::test]
+async fn every_rule_of_every_file_counts_or_nothing_is_sent() {
+    let (server, folder) = (server().await, folder());
+    let [content, first, second] =
+        ["d", "first", "second"].map(|name| folder.path().join(name).display().to_string());
+    let add = format!(
+        "--host {} add -r --ignore-rules-path {first} --ignore-rules-path {second} {content}",
+        server.host
+    );
+    let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+
+    std::fs::write(&first, "*.log\rempty/\r").unwrap();
+    std::fs::write(&second, [b"# links\n".to_vec(), utf16("link\r\n")].concat()).unwrap();
+    let refused = run(&add).await;
+    assert!(refused.code != 0 && refused.err.contains(&format!("{second}: line 2")), "{refused:?}");
+    assert!(!server.requests().iter().any(|request| request.starts_with("POST /add")));
+
+    std::fs::write(&second, utf16("\u{feff}link\r\n")).unwrap();
+    run(&add).await;
+    assert_eq!(parts(&server.requests().pop().unwrap()), ["d x-directory", "d%2Fa one"]);
+}
+
+#[tokio::test]
 async fn all_options_reach_the_server() {
     let (server, folder) = (server().await, folder());
     let file = folder.path().join("d/a");

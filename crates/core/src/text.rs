@@ -25,6 +25,14 @@ pub enum NotText {
         /// The first line that is not in UTF-8, counted from 1.
         line: u64,
     },
+    /// The text has a NUL, which no format that is read here allows.
+    #[error(
+        "line {line} has a NUL character, as if UTF-16 was appended to UTF-8: save the whole file as UTF-8"
+    )]
+    Nul {
+        /// The first such line, counted from 1.
+        line: u64,
+    },
     /// The text is UTF-16 with an incomplete character.
     #[error("the file contains invalid UTF-16: save it again, preferably as UTF-8")]
     DamagedUtf16,
@@ -41,6 +49,14 @@ pub enum NotText {
 /// # Errors
 /// When the bytes are not text in a supported encoding.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
+    let text = to_utf8(bytes)?;
+    match text.split_once('\0') {
+        Some((before, _)) => Err(NotText::Nul { line: 1 + line_ends(before.as_bytes()) }),
+        None => Ok(text),
+    }
+}
+
+fn to_utf8(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let (encoding, mark) = recognise(bytes)?;
     let bytes = bytes.get(mark..).unwrap_or_default();
     if encoding == Encoding::Utf8 {
@@ -54,12 +70,12 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     String::from_utf8(text).map(Cow::Owned).map_err(|_| NotText::DamagedUtf16)
 }
 
-/// Like [`decode`], but replaces the letters of a legacy code page. For files in which only ASCII matters.
+/// Like [`decode`], but keeps NULs, and replaces the letters of a legacy code page. For files in which only ASCII matters.
 ///
 /// # Errors
 /// When the bytes are not text at all.
 pub fn decode_lossy(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
-    match decode(bytes) {
+    match to_utf8(bytes) {
         Err(NotText::CodePage { .. }) => Ok(String::from_utf8_lossy(bytes)),
         decoded => decoded,
     }

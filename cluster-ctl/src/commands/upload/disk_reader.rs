@@ -223,7 +223,7 @@ mod tests {
             recursive: true,
             hidden: false,
             ignore: Vec::new(),
-            ignore_rules_path: None,
+            ignore_rules_path: Vec::new(),
             stdin_name: OsString::new(),
         };
         let selection = Selection::new(&args).unwrap();

@@ -2,9 +2,12 @@
 
 use crate::failure::Failure;
 use clap::Args;
+use cluster_client::api_types::core::text;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 use std::{
+    error::Error,
     ffi::OsString,
+    fs,
     path::{Path, PathBuf},
 };
 use walkdir::{DirEntry, WalkDir};
@@ -24,9 +27,9 @@ pub(crate) struct SelectionArgs {
     /// Leave out entries that match this rule, written as in .gitignore; may be repeated
     #[arg(long, value_name = "rule")]
     pub(super) ignore: Vec<String>,
-    /// Leave out entries that match the rules in this file
+    /// Leave out entries that match the rules in this file; may be repeated
     #[arg(long, value_name = "path")]
-    pub(super) ignore_rules_path: Option<PathBuf>,
+    pub(super) ignore_rules_path: Vec<PathBuf>,
     /// File name for the content of standard input or a pipe
     #[arg(long, value_name = "name", default_value = "", hide_default_value = true)]
     pub(crate) stdin_name: OsString,
@@ -49,16 +52,16 @@ enum TakenHidden {
 }
 
 impl Selection {
-    /// Creates a selection from the flags, and reads the file with ignore rules.
+    /// Creates a selection from the flags, and reads the files with ignore rules.
     pub(crate) fn new(args: &SelectionArgs) -> Result<Self, Failure> {
         let failed = |error: ignore::Error| Failure::client("reading ignore rules", error);
         // No base folder: paths are matched relative to each folder given on the command line, so the rules act like a
         // `.gitignore` in that folder.
         let mut rules = GitignoreBuilder::new("");
-        if let Some(path) = &args.ignore_rules_path
-            && let Some(error) = rules.add(path)
-        {
-            return Err(failed(error));
+        for path in &args.ignore_rules_path {
+            add_rules(&mut rules, path).map_err(|error| {
+                Failure::client("reading ignore rules", format!("{}: {error}", path.display()))
+            })?;
         }
         for rule in &args.ignore {
             rules.add_line(None, rule).map_err(failed)?;
@@ -111,4 +114,14 @@ impl Selection {
             entry.depth() == 0 || (!is_hidden && is_wanted())
         })
     }
+}
+
+/// Each rule of the file counts, or the file is refused: one that is skipped could publish a secret.
+fn add_rules(rules: &mut GitignoreBuilder, file: &Path) -> Result<(), Box<dyn Error>> {
+    let bytes = fs::read(file)?;
+    for line in text::decode(&bytes)?.split(['\n', '\r']) {
+        // Files that were joined keep their byte-order marks.
+        rules.add_line(None, line.trim_start_matches('\u{feff}'))?;
+    }
+    Ok(())
 }

@@ -68,6 +68,12 @@ fn unsupported_encodings_are_refused() {
 }
 
 #[test]
+fn utf_16_that_was_appended_to_utf_8_is_refused() {
+    let mixed = [b"one\n".to_vec(), utf16("two\r\n", u16::to_le_bytes)].concat();
+    assert_eq!(decode(&mixed), Err(NotText::Nul { line: 2 }));
+}
+
+#[test]
 fn a_text_of_many_chunks_is_whole() {
     let long = "Zoë 🦀\n".repeat(50_000);
     for bytes in [long.as_bytes().to_vec(), utf16(&long, u16::to_le_bytes)] {

@@ -11,7 +11,7 @@ pub type Sections = &'static [(&'static str, &'static [&'static str])];
 
 /// Applies the settings that all commands share to `command` and its subcommands.
 pub(crate) fn configure(command: Command) -> Command {
-    // `args_override_self`: if a flag is given twice, the last one counts.
+    // `args_override_self`: `Program::parse` decides which flags may be given twice.
     command
         .max_term_width(MAX_WIDTH)
         .disable_help_subcommand(true)

@@ -15,5 +15,5 @@ mod suggestion;
 
 pub use help::Sections;
 pub use manuals::Manuals;
-pub use program::Program;
+pub use program::{FlagsOfGo, Program};
 pub use stop::{SUITE_VERSION, Stop};

@@ -2,11 +2,15 @@
 
 use crate::{
     Manuals, Sections, Stop, help, reference,
-    rewrite::{Rewritten, rewrite},
+    rewrite::{Overridden, Rewritten, rewrite},
     stop, suggestion,
 };
 use clap::{ArgMatches, Command, error::ErrorKind};
 use std::{ffi::OsString, io, process::ExitCode};
+
+/// The flags with a value that Go IPFS Cluster has too, by the path of their command. Scripts may repeat these, and the last value
+/// counts. Any other flag is refused with a second value, because the dropped one could be a filter that protects something.
+pub type FlagsOfGo = &'static [(&'static str, &'static [&'static str])];
 
 /// A program's command-line definition, together with the executable name it was invoked as.
 #[derive(Debug)]
@@ -14,6 +18,7 @@ pub struct Program {
     name: &'static str,
     command: Command,
     sections: Sections,
+    flags_of_go: FlagsOfGo,
 }
 
 impl Program {
@@ -25,13 +30,19 @@ impl Program {
         let mut command =
             help::configure(command.name(name).bin_name(name).long_about(description.to_owned()));
         command.build();
-        Self { name, command, sections: &[] }
+        Self { name, command, sections: &[], flags_of_go: &[] }
     }
 
     /// Groups the commands in the top-level help.
     #[must_use]
     pub fn with_sections(self, sections: Sections) -> Self {
         Self { sections, ..self }
+    }
+
+    /// Lets the last value of these flags count.
+    #[must_use]
+    pub fn with_flags_of_go(self, flags_of_go: FlagsOfGo) -> Self {
+        Self { flags_of_go, ..self }
     }
 
     /// Returns the name that [`Program::new`] would choose, for help strings that are built before the `Program`.
@@ -51,11 +62,15 @@ impl Program {
     /// # Errors
     /// When there is no command to run, because help was requested or the arguments are invalid.
     pub fn parse(&self, words: impl Iterator<Item = OsString>) -> Result<ArgMatches, Stop> {
-        let Rewritten { words, path, unknown } = rewrite(&self.command, words.collect());
+        let Rewritten { words, path, unknown, overridden } = rewrite(&self.command, words.collect());
         if let Some(name) = unknown {
             let text =
                 format!("No help topic for '{name}'\n{}", self.suggestion(&path, &name).unwrap_or_default());
             return Err(Stop::UnknownCommand { name, group: path, text });
+        }
+        if let Some(Overridden { long, .. }) = overridden.iter().find(|flag| !self.is_flag_of_go(flag)) {
+            let problem = format!("--{long} takes one value, and was given several");
+            return Err(self.usage_error(&problem, &path));
         }
         let words = std::iter::once(OsString::from(self.name)).chain(words);
         self.command.clone().try_get_matches_from(words).map_err(|error| match error.kind() {
@@ -68,9 +83,19 @@ impl Program {
                 let text = error.render().to_string();
                 let first = text.split("\n\n").next().unwrap_or_default();
                 let problem = first.strip_prefix("error: ").unwrap_or(first);
-                Stop::Usage(format!("Incorrect Usage: {problem}\n\n{}", self.help(&path)))
+                self.usage_error(problem, &path)
             }
         })
+    }
+
+    fn is_flag_of_go(&self, flag: &Overridden) -> bool {
+        self.flags_of_go
+            .iter()
+            .any(|(command, longs)| *command == flag.command && longs.contains(&flag.long.as_str()))
+    }
+
+    fn usage_error(&self, problem: &str, path: &[String]) -> Stop {
+        Stop::Usage(format!("Incorrect Usage: {problem}\n\n{}", self.help(path)))
     }
 
     /// Returns a line that names the command which was probably meant by `typed`, in the group at `path`.

@@ -17,6 +17,16 @@ pub(super) struct Rewritten {
     pub(super) path: Vec<String>,
     /// The unrecognized subcommand name, if any.
     pub(super) unknown: Option<String>,
+    /// The flags that take one value, and were given different ones.
+    pub(super) overridden: Vec<Overridden>,
+}
+
+/// A flag of which clap would keep only the last value.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Overridden {
+    /// The path of its command, such as `pin add`; empty for a global flag.
+    pub(super) command: String,
+    pub(super) long: String,
 }
 
 /// Rewrites Go-style command-line arguments into a form that clap accepts. `args` excludes the program name.
@@ -36,11 +46,13 @@ pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
             words.push(given);
             words.extend(rest.drain(..));
         } else if let Some((name, value)) = flag(word) {
-            if let Some(arg) = find(level, name) {
+            if let Some(arg) = find(level, name).filter(|_| !done.path.is_empty()) {
                 push_flag(arg, value, &mut rest, &mut words);
+                done.overridden.extend(overridden(arg, &done.path, &words));
             } else if let Some(arg) = find(root, name) {
                 // This is a global flag. Move it before the subcommand, where clap expects it.
                 push_flag(arg, value, &mut rest, &mut globals);
+                done.overridden.extend(overridden(arg, &[], &globals));
             } else {
                 words.push(given);
             }
@@ -102,10 +114,23 @@ fn push_flag(arg: &Arg, value: Option<&str>, rest: &mut VecDeque<OsString>, word
             }
         }
         (false, None | Some("1" | "t" | "T" | "true" | "True" | "TRUE")) => {}
-        (false, Some("0" | "f" | "F" | "false" | "False" | "FALSE")) => return,
+        (false, Some("0" | "f" | "F" | "false" | "False" | "FALSE")) => {
+            return words.retain(|earlier| *earlier != flag);
+        }
         (false, Some(other)) => join(&mut flag, other.as_ref()),
     }
     words.push(flag);
+}
+
+/// Looks whether `arg`, which has just been appended to `words`, has another value there.
+fn overridden(arg: &Arg, path: &[String], words: &[OsString]) -> Option<Overridden> {
+    let long = arg.get_long().filter(|_| matches!(arg.get_action(), ArgAction::Set))?;
+    let flag = format!("--{long}");
+    let is_this_flag =
+        |word: &OsString| word.as_encoded_bytes().split(|byte| *byte == b'=').next() == Some(flag.as_bytes());
+    let (last, earlier) = words.split_last()?;
+    let has_other_value = earlier.iter().any(|word| word != last && is_this_flag(word));
+    has_other_value.then(|| Overridden { command: path.join(" "), long: long.to_owned() })
 }
 
 fn join(flag: &mut OsString, value: &OsStr) {
