@@ -203,6 +203,8 @@ impl Sharding {
 
     /// Removes the wishes of an unchanged record, which have expired, or are kept in another place.
     async fn end(&self, record: &Record, state: State) -> Result<(), ApiError> {
-        self.update_unchanged(record, |it| it.ended(state, self.roster.local, now())).await.map(drop)
+        self.update_unchanged(record, |it| it.ended(state, self.roster.local, self.roster.dating_time()))
+            .await
+            .map(drop)
     }
 }

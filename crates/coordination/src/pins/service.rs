@@ -7,7 +7,7 @@ mod handoff;
 mod placement;
 mod reservations;
 
-pub(crate) use complete_copies::CompleteCopies;
+pub(crate) use complete_copies::{CompleteCopies, SoleCopy};
 pub(crate) use reservations::Reservations;
 
 use crate::{MetricsBoard, pins::audit_log::AuditLog, pinset_reader::PinsetReader, roster::Roster};

@@ -41,12 +41,32 @@ impl Roster {
         others.fold(verdict.agreed.at(now()), UnixMillis::min)
     }
 
-    /// Returns the time by most writers' clocks, or without a majority by the earliest; `None` if this peer's clock is to count.
+    /// Returns the time with which this peer dates what it does. A removal that a clock dates too early could not be undone.
+    pub(crate) fn dating_time(&self) -> UnixMillis {
+        self.substitute_time().unwrap_or_else(now)
+    }
+
+    /// Returns a better time than that of this peer's clock, if there is one.
+    fn substitute_time(&self) -> Option<UnixMillis> {
+        let verdict = self.clocks.lock();
+        match verdict.dating {
+            // One other clock that is later does not show this one to be wrong.
+            Dating::OwnClock | Dating::Later(_) => None,
+            Dating::Substitute(clock) => Some(clock.time(steady_now())),
+            Dating::Impossible => Some(verdict.agreed.passed()),
+        }
+    }
+
+    /// Returns the date of a change of the pinset; `None` if this peer's clock is to count. With Raft, claims also expire by it,
+    /// so without a majority it is that of the earliest clock.
     pub(crate) async fn writers_time(&self) -> Option<UnixMillis> {
+        if !self.is_raft {
+            return self.substitute_time();
+        }
         // Raft can elect a leader before the first ping arrives, and claims expire by the date of a change.
         let lacks_witness = || {
             let standing = self.clocks.lock().standing;
-            self.is_raft && standing == Standing::Unwitnessed && self.voters() != [self.local]
+            standing == Standing::Unwitnessed && self.voters() != [self.local]
         };
         while lacks_witness() && self.started.elapsed() < FIRST_WITNESS {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -78,7 +98,7 @@ impl Roster {
             Dating::Impossible if pin.options.expire_at.is_some() => return Err(self.cannot_date()),
             Dating::Impossible | Dating::OwnClock => return Ok(()),
         };
-        if let Some(lifetime) = lifetime.filter(|_| time > now()) {
+        if let Some(lifetime) = lifetime {
             pin.options.expire_at = Some(time.plus(lifetime).seconds());
         }
         if pin.is_expired_at(time) { Err(Rejection::AlreadyExpired.into()) } else { Ok(()) }

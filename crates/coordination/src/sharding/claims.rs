@@ -1,7 +1,11 @@
 //! Makes and ends the claims of a record, and waits for their copies.
 
 use super::{Sharding, impossible, rooms::Rooms};
-use crate::{ownership::claims::Copies, pins::service::CHANGED_AT_ONCE, pinset_reader::pages::PINS_PER_CALL};
+use crate::{
+    ownership::claims::Copies,
+    pins::service::{CHANGED_AT_ONCE, SoleCopy},
+    pinset_reader::pages::PINS_PER_CALL,
+};
 use cluster_core::{
     Cid, PeerId, Pin, PinKey,
     claims::{Admission, Claim},
@@ -19,6 +23,11 @@ pub(super) const CANNOT_COPY: &str = "complete a shard";
 
 /// For how long too few holders of a shard may be at work. The tracker retries, and the planner moves what does not fit.
 const PATIENCE: Duration = Duration::from_secs(20);
+
+const ASK_READERS_EVERY: Duration = Duration::from_millis(500);
+
+/// A reading of this age always counts.
+const RECENT_READING: Duration = Duration::from_mins(1);
 
 impl Sharding {
     pub(super) async fn put_claim(&self, claim: Claim) -> Result<(), ApiError> {
@@ -75,9 +84,40 @@ impl Sharding {
         self.claims.pin_service.copies.complete_among(&holders, pin).await
     }
 
-    /// Waits until each of `parts` has its minimum of confirmed copies. Silent holders get others beside them.
-    pub(super) async fn await_copies(&self, record: &Record, parts: &[Part]) -> Result<(), ApiError> {
+    /// Waits until `parts` can replace other pins of their content. Returns `false` if the last copies are still being read.
+    pub(super) async fn await_safe_copies(&self, record: &Record, parts: &[Part]) -> Result<bool, ApiError> {
+        let mut unread = self.await_copies(record, parts).await?;
+        let mut progressed = Instant::now();
+        while !unread.is_empty() && progressed.elapsed() < PATIENCE {
+            let before = unread.len();
+            unread = self.unread(unread, record).await;
+            if unread.len() < before {
+                progressed = Instant::now();
+            }
+            if !unread.is_empty() {
+                sleep(ASK_READERS_EVERY).await;
+            }
+        }
+        Ok(unread.is_empty())
+    }
+
+    /// Returns those of the `sole` copies that were not read since `record` has changed, and has them read
+    /// (reference/copies.md#the-last-copy-is-read).
+    pub(super) async fn unread(&self, sole: Vec<SoleCopy>, record: &Record) -> Vec<SoleCopy> {
+        // A clock that is ahead may have dated the change.
+        let within = now().since(record.changed).max(RECENT_READING);
+        self.claims.pin_service.copies.unread(sole, within).await
+    }
+
+    /// Waits until each of `parts` has its minimum of confirmed copies. Silent holders get others beside them. Returns the
+    /// copies of the parts that have only one.
+    pub(super) async fn await_copies(
+        &self,
+        record: &Record,
+        parts: &[Part],
+    ) -> Result<Vec<SoleCopy>, ApiError> {
         let needed = record.options.replication.needed();
+        let mut sole = Vec::new();
         if !parts.is_empty() {
             self.claims.pin_service.send_batch().await;
         }
@@ -87,8 +127,10 @@ impl Sharding {
             loop {
                 let pins = self.pinset.pins_of(waiting.clone()).await?;
                 let copies = join_all(pins.iter().map(|(pin, _)| self.confirmed(pin))).await;
-                for ((pin, _), _) in pins.iter().zip(copies).filter(|(_, copies)| copies.len() >= needed) {
+                for ((pin, _), copies) in pins.iter().zip(copies).filter(|(_, copies)| copies.len() >= needed)
+                {
                     waiting.retain(|key| *key != pin.key());
+                    sole.extend(SoleCopy::among(&copies, pin));
                     progressed = Instant::now();
                 }
                 let Some(first) = waiting.first().map(PinKey::cid) else { break };
@@ -109,6 +151,6 @@ impl Sharding {
                 sleep((asked / 4).clamp(Duration::from_millis(10), Duration::from_secs(2))).await;
             }
         }
-        Ok(())
+        Ok(sole)
     }
 }

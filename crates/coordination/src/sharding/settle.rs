@@ -34,8 +34,9 @@ impl Sharding {
             .map(|(pin, _)| pin.key());
         let mut older = self.pinset.view(move |view| read::of_root(view, &root)).await?;
         older.retain(|other| other.is_live() && record.is_later_than(other));
-        if of_go.is_some() || !older.is_empty() || !unlisted.is_empty() {
-            self.await_copies(&placing, &parts).await?;
+        let replaces_pins = of_go.is_some() || !older.is_empty() || !unlisted.is_empty();
+        if replaces_pins && !self.await_safe_copies(&placing, &parts).await? {
+            return Ok(());
         }
         self.end_claims(record, unlisted).await?;
         for other in older {

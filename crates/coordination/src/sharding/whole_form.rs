@@ -1,6 +1,7 @@
 //! Conversions between a whole pin and shards. A form is given up only once the other has its copies.
 
 use super::Sharding;
+use crate::pins::service::SoleCopy;
 use cluster_core::{
     Pin, PinDepth, PinKey, PinKind,
     claims::{Claim, End, Owner},
@@ -73,7 +74,9 @@ impl Sharding {
     pub(super) async fn drop_whole_form(&self, record: &Record) -> Result<(), ApiError> {
         let wanted = self.wanted(record).await?;
         let parts = self.parts(record).await?;
-        self.await_copies(&record.with_factors(wanted.factors), &parts).await?;
+        if !self.await_safe_copies(&record.with_factors(wanted.factors), &parts).await? {
+            return Ok(());
+        }
         // Meanwhile, the operator may have asked for the whole pin, or a name for more copies.
         let has_heard_all = self.has_every_writer().await && self.has_newest_records().await;
         let _changing = self.local.changing.lock().await;
@@ -88,7 +91,7 @@ impl Sharding {
     async fn give_up_whole_form(&self, record: &Record) -> Result<(), ApiError> {
         let Some(root) = record.root else { return Ok(()) };
         let Some(form) = self.claims.get(&record.owner(), (root, 0)).await? else { return Ok(()) };
-        let end = Some(End { at: now(), failure: None });
+        let end = Some(End { at: self.roster.dating_time(), failure: None });
         self.write(vec![Claim { end, is_given_up: true, ..form }.to_write()]).await
     }
 
@@ -158,6 +161,8 @@ impl Sharding {
             pin.is_everywhere() && self.roster.may_confirm(peer) && self.roster.holds_all(peer)
         });
         let had = usize::try_from(record.options.replication.min).unwrap_or(usize::MAX);
-        self.confirmed(pin).await.len() >= pin.options.replication.needed().max(holders.len().min(had))
+        let confirmed = self.confirmed(pin).await;
+        let has_copies = confirmed.len() >= pin.options.replication.needed().max(holders.len().min(had));
+        has_copies && self.unread(Vec::from_iter(SoleCopy::among(&confirmed, pin)), record).await.is_empty()
     }
 }

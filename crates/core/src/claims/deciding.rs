@@ -22,7 +22,7 @@ use crate::{
         consensus::{Operation, OperationKind, Precondition, Rejection},
         datastore::{StoreError, Tree},
     },
-    tables::{Claims, Row, Rows, Version, stored},
+    tables::{Claims, Row, Rows, Tenants, Version, staged_row, stored},
     tenant::Quota,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,7 +95,11 @@ pub(crate) fn decide(
             let used = Counts::decode(setting.staged.get(Tree::TableIndex, &Counts::key(&claim.owner))?);
             draft.make((**claim).clone(), *request, operation, (*admission, used))
         }
-        Some(Action::End { owner, request }) => draft.end(owner, *request, operation),
+        Some(Action::End { owner, request }) => {
+            // `tenant restore` brings back what has ended since the removal, which another peer's clock may have dated.
+            let removed = staged_row::<Tenants>(setting.staged, owner)?.and_then(|tenant| tenant.removed);
+            draft.end(owner, *request, operation, setting.now.max(removed.unwrap_or_default()))
+        }
         Some(Action::Fail { owner, cause }) => {
             draft.note_end(|claim| claim.owner == *owner && claim.size.is_none(), Some(cause));
             Ok(())
@@ -310,7 +314,13 @@ impl Draft<'_> {
     }
 
     /// The newest of the ended claims can be restored. The others are deleted, and so are those that had failed.
-    fn end(&mut self, owner: &Owner, request: Option<u64>, operation: &Operation) -> Result<(), Rejection> {
+    fn end(
+        &mut self,
+        owner: &Owner,
+        request: Option<u64>,
+        operation: &Operation,
+        at: UnixMillis,
+    ) -> Result<(), Rejection> {
         let shown = self.meant(owner, request).cloned();
         if shown.is_none() {
             self.check_source(owner, request)?;
@@ -326,7 +336,7 @@ impl Draft<'_> {
                 || (keeps_requests && claim.is_request())
         });
         self.own = Some(shown.pin.clone());
-        self.claims.push(Claim { end: Some(End { at: self.setting.now, failure: None }), ..shown });
+        self.claims.push(Claim { end: Some(End { at, failure: None }), ..shown });
         Ok(())
     }
 

@@ -43,6 +43,11 @@ impl AgreedTime {
         if is_believed { now } else { now.min(self.time) }
     }
 
+    /// Returns the last time that a majority has seen pass.
+    pub fn passed(self) -> UnixMillis {
+        self.passed
+    }
+
     /// Returns whether it differs enough from the `stored` time to be worth a write.
     pub fn outdates(self, stored: Self) -> bool {
         let apart = self.time.0.abs_diff(stored.time.0).max(self.passed.0.abs_diff(stored.passed.0));

@@ -115,7 +115,7 @@ pub struct Operation {
     /// Whether this is the pin of an upload, which must not weaken a version that this peer does not know yet. With Raft, the
     /// precondition sees to that, so its log does not have this.
     pub is_upload: bool,
-    /// The time by most writers' clocks, if others are heard. Raft dates the change by it if its own estimate is far off.
+    /// The time by the other writers' clocks, which dates the change. Raft takes it only if its own estimate is far off.
     pub writers_time: Option<crate::UnixMillis>,
     /// Rows of tables that are written if the operation is applied, in the same change.
     pub rows: Rows,

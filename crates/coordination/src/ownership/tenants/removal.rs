@@ -76,8 +76,11 @@ async fn write_removal(
         let tenant =
             if is_orphan { Tenant { created: now(), ..Tenant::default() } } else { existing(known, owner)? };
         let is_suspended = was_suspended.unwrap_or(tenant.is_suspended);
-        let removed =
-            Tenant { removed: Some(now()), is_removal_final, ..with_suspension(&tenant, is_suspended) };
+        let removed = Tenant {
+            removed: Some(sync_status.roster.dating_time()),
+            is_removal_final,
+            ..with_suspension(&tenant, is_suspended)
+        };
         let tokens = known.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
         let revocations = tokens.map(|(key, _)| Write::delete::<Tokens>(&key));
         Ok(revocations.chain([Write::put::<Tenants>(owner, &removed)]).collect())

@@ -14,7 +14,6 @@ use cluster_core::{
     tables::{Rows, Tenants, Write},
     tenant::Tenant,
 };
-use cluster_runtime::now;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::sleep;
@@ -28,7 +27,7 @@ pub(super) async fn restore(names: NameService, owner: Owner, by: Caller) -> Res
     let mut removed = UnixMillis::default();
     let write = |known: &Rows| {
         let tenant = known.get::<Tenants>(&owner).ok_or_else(|| no_such_tenant(&owner))?;
-        removed = removal_to_undo(known, &owner, &tenant)?;
+        removed = removal_to_undo(known, &owner, &tenant, names.roster.expiry_time())?;
         Ok(vec![Write::put::<Tenants>(&owner, &Tenant { removed: None, ..tenant })])
     };
     names.tables.write(write).await?;
@@ -37,11 +36,16 @@ pub(super) async fn restore(names: NameService, owner: Owner, by: Caller) -> Res
     Box::pin(restore_claims(&names, &owner, removed, &by)).await
 }
 
-fn removal_to_undo(known: &Rows, owner: &Owner, tenant: &Tenant) -> Result<UnixMillis, ApiError> {
+fn removal_to_undo(
+    known: &Rows,
+    owner: &Owner,
+    tenant: &Tenant,
+    time: UnixMillis,
+) -> Result<UnixMillis, ApiError> {
     let is_name_taken = resolve(known, &owner.name()).is_some_and(|(_, other)| other.removed.is_none());
     let cause = match tenant.removed {
         None => "it is not removed".to_owned(),
-        Some(at) if now().since(at) >= KEPT_FOR => "it was removed more than 7 days ago".to_owned(),
+        Some(at) if time.since(at) >= KEPT_FOR => "it was removed more than 7 days ago".to_owned(),
         Some(_) if is_name_taken => format!("another tenant is named {owner} now"),
         Some(at) => return Ok(at),
     };
@@ -63,7 +67,7 @@ async fn restore_claims(
             names.pinset.view(move |view| read::unpinned(view, &of, Some(&after), PAGE)).await?;
         claims.retain(|claim| {
             claim.has_ended_since(Some(removed))
-                && !claim.pin.is_expired_at(now())
+                && !claim.pin.is_expired_at(names.roster.dating_time())
                 && !names.roster.takedowns.has(&claim.pin.cid)
         });
         for claim in claims.iter_mut() {

@@ -78,7 +78,8 @@ impl CopyConfirmer {
         unread.len()
     }
 
-    async fn unread_on(&self, holder: PeerId, copies: Vec<(Root, u64)>) -> Vec<PinKey> {
+    /// Returns those of the `copies` that `holder` has not found intact within so many milliseconds, and has it read them.
+    pub(crate) async fn unread_on(&self, holder: PeerId, copies: Vec<(Root, u64)>) -> Vec<PinKey> {
         let mut unread = Vec::new();
         for copies in copies.chunks(PINS_PER_CALL) {
             let answers = match InventoryQuery::Read(copies.to_vec())

@@ -1,11 +1,19 @@
 //! Finds out which holders of a pin have a complete copy, so that an edit can drop the others first. Edits that run at the
 //! same time share their calls.
 
-use crate::{CopyConfirmer, pinset_reader::pages::PINS_PER_CALL, roster::Roster};
+use crate::{
+    CopyConfirmer,
+    pinset_reader::pages::PINS_PER_CALL,
+    roster::{Roster, inventory_query::Root},
+};
 use cluster_core::{PeerId, Pin, PinKey, ports::ipfs_connector::IpfsPinStatus};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::sync::oneshot;
 
 /// How long a question waits for others to the same peer.
@@ -22,6 +30,20 @@ pub(crate) struct CompleteCopies {
     confirmer: CopyConfirmer,
     /// For each peer, the questions of the next call. Each belongs to a running request, which bounds their number.
     open: Mutex<HashMap<PeerId, Vec<PeerQuery>>>,
+}
+
+/// A copy beside which no other is confirmed.
+pub(crate) struct SoleCopy {
+    holder: PeerId,
+    root: Root,
+}
+
+impl SoleCopy {
+    /// Returns the copy of `pin`, if only one peer has `confirmed` it.
+    pub(crate) fn among(confirmed: &[PeerId], pin: &Pin) -> Option<Self> {
+        let [holder] = confirmed else { return None };
+        Some(Self { holder: *holder, root: Root::of(pin) })
+    }
 }
 
 impl CompleteCopies {
@@ -50,6 +72,21 @@ impl CompleteCopies {
             }
         });
         join_all(answers).await.into_iter().flatten().collect()
+    }
+
+    /// Returns those of `sole` that their holders have yet to find intact `within` this time, and has them read.
+    pub(crate) async fn unread(&self, mut sole: Vec<SoleCopy>, within: Duration) -> Vec<SoleCopy> {
+        let within = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
+        let mut questions = BTreeMap::<PeerId, Vec<(Root, u64)>>::new();
+        for SoleCopy { holder, root } in &sole {
+            questions.entry(*holder).or_default().push((*root, within));
+        }
+        let asked = Vec::from_iter(
+            questions.into_iter().map(|(holder, copies)| self.confirmer.unread_on(holder, copies)),
+        );
+        let unread = BTreeSet::from_iter(join_all(asked).await.concat());
+        sole.retain(|copy| unread.contains(&copy.root.key()));
+        sole
     }
 
     async fn put_questions(self: Arc<Self>, peer: PeerId) {

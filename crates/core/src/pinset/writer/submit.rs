@@ -52,11 +52,13 @@ impl<B: Backend> Writer<B> {
         }
         let key = operation.kind.key();
         let before = Before::read(&self.staged, &key)?;
+        // With Raft, `now` is from the log, and corrected already.
+        let date = operation.writers_time.filter(|_| applied_on == AppliedOn::Local).unwrap_or(now);
         let decided = match meets_claims(&self.staged, operation, before.as_ref())? {
-            true => self.decide_on_claims(operation, &key, before.as_ref(), replication, now)?,
+            true => self.decide_on_claims(operation, &key, before.as_ref(), replication, (now, date))?,
             false => {
                 let (pin, row) = before.as_ref().map(|before| (&before.pin, &before.row[..])).unzip();
-                let planned = plan(operation, &key, pin, row, replication, &self.staged, now)?;
+                let planned = plan(operation, &key, pin, row, replication, &self.staged, date)?;
                 planned.map(|planned| Decided { planned: Some(planned), rows: Rows::default(), own: None })
             }
         };
@@ -92,7 +94,7 @@ impl<B: Backend> Writer<B> {
         key: &PinKey,
         before: Option<&Before>,
         defaults: ReplicationFactors,
-        now: UnixMillis,
+        (now, date): (UnixMillis, UnixMillis),
     ) -> Result<Result<Decided, Rejection>, StoreError> {
         let has_versions = before.is_some() || self.backend.has_unsent_removal(&self.staged, key)?;
         let hidden = has_versions.then(|| self.backend.hidden_versions(&self.staged, key)).transpose()?;
@@ -108,7 +110,7 @@ impl<B: Backend> Writer<B> {
         let expiry_time = if author.is_some() { expiry_time(self.staged.committed(), now)? } else { now };
         let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
         decide(
-            &Setting { staged, key, before, hidden, defaults, author, now, expiry_time, not_before },
+            &Setting { staged, key, before, hidden, defaults, author, now: date, expiry_time, not_before },
             operation,
         )
     }

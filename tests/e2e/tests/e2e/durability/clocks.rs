@@ -85,3 +85,43 @@ fn a_voter_that_boots_with_its_clock_ahead_expires_no_claim() {
     script(ahead, "ctl pin rm --no-status bafkqaaa || true").ok();
     script_of(right, &token, "ctl pin ls | grep bafkqaaa").ok();
 }
+
+#[test]
+#[ignore = "needs faketime"]
+fn what_is_removed_through_a_clock_that_is_behind_can_be_restored() {
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+    let [acme, other] = ["acme", "other"].map(|name| tenant(&fleet.members[0], name, ""));
+    script_of(&fleet.members[0], &acme, "echo page >page; ctl publish site page").ok();
+    let cid = script_of(&fleet.members[0], &other, "echo own | ctl add -Q -").ok();
+    for member in &mut fleet.members[..2] {
+        member.peer.shift_clock("+30d");
+        member.peer.stop().and_then(|()| member.peer.start()).unwrap();
+    }
+    let behind = &fleet.members[2];
+    until_ok(behind, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    until_ok(behind, &format!("CLUSTER_TOKEN={other} ctl pin rm --no-status {cid}"));
+    script(behind, "ctl tenant rm --force acme").ok();
+
+    let right = &fleet.members[0];
+    until_ok(right, "test $(ctl pin ls | wc -l) = 0");
+    script_of(right, &other, &format!("ctl pin ls --removed | grep {cid} && ctl pin restore {cid}")).ok();
+    script(right, "ctl tenant restore acme && ctl name export --tenant acme site -o key").ok();
+    until_ok(right, "test $(ctl pin ls | wc -l) = 2");
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_clock_that_is_ahead_prolongs_no_life_and_refuses_no_edit() {
+    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+    let wrong = &mut fleet.members[2].peer;
+    wrong.shift_clock("+365d");
+    wrong.stop().and_then(|()| wrong.start()).unwrap();
+    let ahead = &fleet.members[2];
+    until_ok(ahead, "set +o pipefail; ctl health content | grep 'ahead of the other writers'");
+    for form in ["", "--shard"] {
+        let add = format!("echo early{form} | ctl add -Q {form} --replication 1 --expire-in 2160h -");
+        let cid = script(ahead, &add).ok();
+        script(ahead, &format!("ctl pin edit --no-status --name renamed {cid}")).ok();
+        until_expires_in_days(&fleet.members[0], &cid, 90);
+    }
+}

@@ -1,7 +1,7 @@
 //! Tests that the scrub, a departure and an upload find damaged blocks, and repair them.
 
 use crate::replication::copies::{MIB, put};
-use cluster_e2e::operator::script;
+use cluster_e2e::operator::{script, until_ok};
 use cluster_testkit::{
     cluster::{Cluster, health},
     content::random_bytes,
@@ -93,6 +93,27 @@ fn a_drain_repairs_the_last_copy_on_a_node() {
 #[test]
 fn a_removal_repairs_the_last_copy_in_kubo() {
     the_copy_that_stays_is_repaired("raft", Kubo, &["peers", "rm"]);
+}
+
+#[test]
+fn a_conversion_to_shards_repairs_the_copy_that_stays() {
+    let fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
+    let peer = &fleet.members[0];
+    let content = marked_file(peer);
+    let cid = script(peer, "ctl add -Q --wait --wait-timeout 2m file").ok();
+    fleet.members.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
+    rot(peer);
+    script(
+        peer,
+        &format!("ctl pin add --shard --shard-size 600KB --replication 1 --allocs {} {cid}", fleet.id(0)),
+    )
+    .ok();
+    until_ok(peer, &format!("service state export >pins.json; ! grep '\"cid\":\"{cid}' pins.json"));
+    let other = &fleet.members[1];
+    other
+        .until("its copy is gone", || other.ctl(&["ipfs", "gc"]).map(|_| other.own_blocks(&cid).is_err()))
+        .unwrap();
+    assert!(peer.get(&format!("/ipfs/{cid}"), &[]).unwrap().body == content);
 }
 
 #[test]
