@@ -1,4 +1,4 @@
-//! Postpones and announces the expiries that a restore, an import or a conversion brings back. Their owners may have extended
+//! Postpones and announces the expiries that a restore, an import, a conversion or a recovery brings back. Their owners may have extended
 //! them since.
 
 use crate::{StateError, opened::writer};

@@ -1,8 +1,8 @@
 //! `state raft recover-from-lost-majority`: lets this peer continue alone after most members were permanently lost.
 //! Exports the pins before changing anything.
 
-use crate::{BesideGo, OpenedState, RaftRecovery, StateError, export, output, starts};
-use cluster_config::Prepared;
+use crate::{BesideGo, OpenedState, RaftRecovery, StateError, expiring::Expiring, export, output, starts};
+use cluster_config::{ConsensusKind, Prepared};
 use cluster_consensus::raft::{Recovered, recover_from_lost_majority};
 use cluster_runtime::say;
 
@@ -18,9 +18,12 @@ pub(crate) fn run(prepared: &Prepared, options: &RaftRecovery) -> Result<(), Sta
     let count = output::write(Some(&file), |out| export::write_pins(&*opened.store, out, Some(&file)))?;
     tracing::info!(target: "service", pins = count, "exported the current pins to {}", file.display());
     let recovered = recover_from_lost_majority(&*opened.store, prepared.identity.id())?;
+    // A lost peer may have known of later expiries.
+    let expiring = Expiring::postpone(prepared, ConsensusKind::Raft, &opened.store, None)?;
     starts::forget_earlier(&*opened.store, &prepared.base)?;
     opened.store.close()?;
     report(&recovered);
+    expiring.report();
     Ok(())
 }
 

@@ -8,8 +8,8 @@ use super::{
     log_check::check_log,
     position::LogPosition,
     rows::{
-        APPLIED, AppliedRow, CLUSTER, END, INSTALLING, VOTE, cluster_row, damaged, end_row, entry_key,
-        read_cluster, read_row,
+        APPLIED, AppliedRow, CLUSTER, END, INSTALLING, PURGED, VOTE, cluster_row, damaged, end_row,
+        entry_key, position_row, read_cluster, read_row,
     },
     type_config::{Entry, TypeConfig, Vote, alias},
 };
@@ -53,6 +53,8 @@ pub struct Recovered {
 struct Found {
     cluster: Option<ClusterId>,
     last: Option<LogPosition>,
+    /// The last entry that is applied or purged.
+    applied: Option<LogPosition>,
     vote: Option<Vote>,
     /// Those of the state, and of each membership in the log.
     members: BTreeSet<PeerId>,
@@ -73,7 +75,7 @@ struct Found {
 /// # Errors
 /// See [`RecoverError`]. The store is then unchanged.
 pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Result<Recovered, RecoverError> {
-    let Found { cluster, last, vote, members, .. } = read_state(&*store.snapshot()?)?;
+    let Found { cluster, last, applied, vote, members, .. } = read_state(&*store.snapshot()?)?;
     if members.is_empty() {
         return Err(RecoverError::NoCluster);
     }
@@ -91,6 +93,10 @@ pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Resul
     batch.put(Tree::RaftState, END, end_row(at.index + 1));
     batch.put(Tree::RaftState, VOTE, codec::write_vote(&Vote { leader_id, committed: false }));
     batch.put(Tree::RaftState, CLUSTER, cluster_row(cluster));
+    // The recovery changes the state without an entry, so peers that join must get a snapshot.
+    if let Some(applied) = applied {
+        batch.put(Tree::RaftState, PURGED, position_row(applied));
+    }
     store.commit(batch, Durability::Flushed)?;
     let left_out = members.into_iter().filter(|peer| *peer != local).collect();
     Ok(Recovered { cluster, left_out, last })
@@ -131,5 +137,12 @@ fn read_state(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     })?;
     let last = log.purged.max(applied.last).max(log.entries.map(|(_, last)| last));
     let vote = log.vote;
-    Ok(Found { cluster: adopted.or(applied.cluster), last, vote, members, latest_members })
+    Ok(Found {
+        cluster: adopted.or(applied.cluster),
+        last,
+        applied: log.purged.max(applied.last),
+        vote,
+        members,
+        latest_members,
+    })
 }

@@ -76,6 +76,10 @@ impl QueryHandler {
             }
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),
             // Followers see every removal anyway.
+            PeerQuery::Lineages(mut cids) => {
+                cids.truncate(PINS_PER_CALL);
+                serde_json::to_vec(&self.inventory.lineages_of_removed(cids).await.map_err(call_failed)?)
+            }
             PeerQuery::Removed { since, mut cids } => {
                 cids.truncate(PINS_PER_CALL);
                 serde_json::to_vec(

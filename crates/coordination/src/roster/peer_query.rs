@@ -46,6 +46,9 @@ pub enum PeerQuery {
         /// The CIDs of up to 512 pins.
         cids: Vec<String>,
     },
+    /// Asks where up to 512 removed pins stand in chains of replacements. Answered for each with a list of the CIDs that begin
+    /// its chains, each with its generation.
+    Lineages(Vec<String>),
     /// Asks a follower what it holds. Answered with `share`, and in `held` the bytes 4 to 7 of the SHA-256 of each key
     /// that it has pinned, among the 2,048 with the lowest hashes.
     Share,
@@ -133,6 +136,7 @@ impl PeerQuery {
             Self::Awaited
             | Self::Hello { .. }
             | Self::KeepRecord { .. }
+            | Self::Lineages(_)
             | Self::Removed { .. }
             | Self::Routes
             | Self::SecretInUse

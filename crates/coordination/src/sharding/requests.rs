@@ -278,7 +278,7 @@ impl Sharding {
         let mut pin = Pin { options, ..Pin::new(Cid::default()) };
         self.roster.correct_expiry(&mut pin, lifetime)?;
         match pin.encode().len() {
-            _ if pin.is_expired_at(now()) => Err(rejected(Rejection::AlreadyExpired)),
+            _ if pin.is_expired_at(self.roster.dating_time()) => Err(rejected(Rejection::AlreadyExpired)),
             size if size > MAX_OPTIONS => Err(rejected(Rejection::TooLarge { size, limit: MAX_OPTIONS })),
             _ => Ok(pin.options),
         }
@@ -428,7 +428,10 @@ impl Sharding {
         }
         let states = [State::Removed].into_iter().chain(std::iter::repeat(State::Replaced));
         for (record, state) in records.iter().zip(states) {
-            self.update(record.id, |newest| Some(newest.ended(state, self.roster.local, now()))).await?;
+            self.update(record.id, |newest| {
+                Some(newest.ended(state, self.roster.local, self.roster.dating_time()))
+            })
+            .await?;
         }
         if has_whole {
             self.end_whole_pin(key.clone()).await?;
@@ -442,8 +445,15 @@ impl Sharding {
     /// Unpinning a shard is the way to free the space of an upload that has broken off.
     async fn give_up_uploads(&self, mut claiming: Vec<Record>) -> Result<(), ApiError> {
         claiming.retain(|record| !record.state.has_ended());
-        let is_running =
-            |it: &Record| it.state == State::Uploading && self.roster.running().contains(&it.worker);
+        let is_running = |it: &Record| {
+            it.state == State::Uploading
+                && !it.is_restored_upload
+                && self.roster.running().contains(&it.worker)
+        };
+        // No time ends a restored upload, so it can be given up also if a root has this shard by now.
+        if claiming.iter().any(|record| record.is_restored_upload && record.root.is_none()) {
+            claiming.retain(|record| record.root.is_none());
+        }
         if let Some(root) = claiming.iter().find_map(|record| record.root) {
             return impossible("unpin it", format!("it is a shard of {root}: unpin that"));
         } else if claiming.iter().any(is_running) {

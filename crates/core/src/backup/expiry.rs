@@ -35,6 +35,7 @@ pub fn keep_later_expiry(pin: &mut Pin, known: &Pin) {
 }
 
 /// Postpones the live claims and the sharded roots that have expired, and counts them. Any later change by their owners wins over that.
+/// Unfinished uploads in shards no longer end by themselves.
 ///
 /// # Errors
 /// When the store fails.
@@ -50,21 +51,24 @@ pub fn restore_claims(store: &dyn Datastore, local: PeerId, now: UnixMillis) -> 
             count += due.len() as u64;
         }
     }
-    let (view, mut writes) = (store.snapshot()?, Vec::new());
-    for record in shards::read::all(&*view)?.into_iter().filter(Record::is_live) {
-        if let Some(mut pin) = record.to_pin()
-            && postpone(&mut pin, now)
-        {
+    let view = store.snapshot()?;
+    let mut writes = Vec::new();
+    for record in shards::read::all(&*view)?.into_iter().filter(|record| !record.state.has_ended()) {
+        let Some(mut pin) = record.to_pin() else {
+            writes.push(Record { is_restored_upload: true, ..record }.to_write());
+            continue;
+        };
+        if postpone(&mut pin, now) {
             writes.push(record.postponed(pin.options.expire_at).to_write());
+            count += 1;
         }
     }
-    count += writes.len() as u64;
     let rows = stored::stamp(&*view, writes, local, now)?;
     drop(view);
     Change::from(rows).store(store).map(|()| count)
 }
 
-/// Visits the expiries of live claims that their pins do not show: a pin has only the latest one of its owners.
+/// Visits the expiries that no pin shows: those of sharded roots, and of claims whose pin has a later one of another owner.
 ///
 /// # Errors
 /// When the store fails.
@@ -82,6 +86,11 @@ pub fn visit_hidden(
             {
                 visit(at, claim.pin.key());
             }
+        }
+    }
+    for record in shards::read::all(&*store.snapshot()?)?.into_iter().filter(Record::is_live) {
+        if let Some((at, root)) = record.options.expire_at.zip(record.root) {
+            visit(at, PinKey::from_cid(&root));
         }
     }
     Ok(())

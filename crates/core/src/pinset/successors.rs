@@ -80,7 +80,7 @@ impl Mutation<'_> {
         self.staged.put(Tree::Meta, row_key(key), row.finish());
         // A peer that catches up gets the newest changes first, so it may learn of the removal before the successor.
         if old.state.is_removed() {
-            self.keep_for(successor, key, &old);
+            self.keep_for(successor, key, Some(&old));
         }
         Ok(())
     }
@@ -98,7 +98,7 @@ impl Mutation<'_> {
                 let Some(old) = self.tracker_row(key)? else { continue };
                 self.ensure_list(key)?;
                 if old.state.is_removed() {
-                    self.keep_for(successor, key, &old);
+                    self.keep_for(successor, key, Some(&old));
                 }
             }
         }
@@ -143,16 +143,30 @@ impl Mutation<'_> {
         let predecessor = pin.options.pin_update.map(|from| self.tracker_row(&PinKey::from_cid(&from)));
         let is_kept = predecessor.transpose()?.flatten().iter().chain([old]).any(|row| row.state.may_hold());
         if is_kept {
-            self.keep_for(&successor, key, old);
+            self.keep_for(&successor, key, Some(old));
         }
         Ok(is_kept)
     }
 
-    fn keep_for(&mut self, successor: &PinKey, key: &PinKey, old: &TrackerRow) {
+    /// Queues a pin to be unpinned that was removed while the store did not know of its copy, unless it has a successor.
+    pub(super) fn track_removed(&mut self, key: &PinKey, lineage: &Lineage) -> Result<(), StoreError> {
+        self.ensure_list(key)?;
+        self.note_removed_lineage(key, lineage)?;
+        match self.unfinished_in_lineage(key, lineage)? {
+            Some(successor) => self.keep_for(&successor, key, None),
+            None => {
+                let row = TrackerRow::new(self.next_revision(), TrackedState::UnpinQueued, self.now);
+                self.put_tracker(key, row, None);
+            }
+        }
+        Ok(())
+    }
+
+    fn keep_for(&mut self, successor: &PinKey, key: &PinKey, old: Option<&TrackerRow>) {
         let mut row = TrackerRow::new(self.next_revision(), TrackedState::Replaced, self.now);
-        row.size = old.size;
+        row.size = old.map_or(0, |old| old.size);
         row.error = format!("kept until {successor}, which replaces it, is complete");
-        self.put_tracker(key, row, Some(old));
+        self.put_tracker(key, row, old);
     }
 
     pub(super) fn forget_successors(&mut self, key: &PinKey) -> Result<(), StoreError> {

@@ -7,6 +7,7 @@ use super::{
 use crate::ports::ipfs_connector::says_no_room;
 use crate::{
     PinKey, UnixMillis,
+    pin::Lineage,
     ports::datastore::{StoreError, Tree},
 };
 
@@ -93,6 +94,8 @@ pub enum TrackerInput {
     FoundRemoved {
         /// Key of the pin.
         key: PinKey,
+        /// That of the pin. Its content is kept until its successors are complete.
+        lineage: Lineage,
     },
     /// A user asked for a failed pin or unpin to be retried immediately.
     Recover {
@@ -115,7 +118,7 @@ impl TrackerInput {
             | Self::Released { key, .. }
             | Self::Share { key, .. }
             | Self::Found { key }
-            | Self::FoundRemoved { key }
+            | Self::FoundRemoved { key, .. }
             | Self::Recover { key } => key,
         }
     }
@@ -157,14 +160,13 @@ impl Mutation<'_> {
     pub(super) fn transition(&mut self, input: TrackerInput) -> Result<TrackerOutcome, StoreError> {
         let now = self.now;
         let (key, wanted) = (input.key().clone(), input.revision());
-        let old = match self.tracker_row(&key)? {
-            Some(old) => old,
-            None if matches!(input, TrackerInput::FoundRemoved { .. }) => {
-                let row = TrackerRow::new(self.next_revision(), TrackedState::UnpinQueued, now);
-                self.put_tracker(&key, row, None);
+        let old = match (self.tracker_row(&key)?, &input) {
+            (Some(old), _) => old,
+            (None, TrackerInput::FoundRemoved { lineage, .. }) => {
+                self.track_removed(&key, lineage)?;
                 return Ok(TrackerOutcome::Applied);
             }
-            None => return Ok(TrackerOutcome::Ignored),
+            (None, _) => return Ok(TrackerOutcome::Ignored),
         };
         if wanted.is_some_and(|revision| revision != old.revision) {
             return Ok(TrackerOutcome::Ignored);

@@ -91,6 +91,8 @@ pub struct Record {
     pub is_settled: bool,
     /// Whether an import has made it, and its shards may still be pins of the operator.
     pub is_imported: bool,
+    /// Whether it was still an upload in the backup that it comes from. That upload may have ended well, so no time ends it.
+    pub is_restored_upload: bool,
     /// Why the last attempt to split the content has failed.
     pub problem: String,
 }
@@ -104,6 +106,7 @@ impl Record {
             created: now,
             is_derived: false,
             is_imported: false,
+            is_restored_upload: false,
             intent: Intent::default(),
             first_pinned: None,
             changed: now,

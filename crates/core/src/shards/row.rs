@@ -26,7 +26,10 @@ impl Row for Record {
             None => row.byte(0),
         };
         let row = self.intent.write(row.bytes(&self.last_wish().encode()));
-        row.byte(self.is_derived.into()).byte(self.is_imported.into()).finish()
+        row.byte(self.is_derived.into())
+            .byte(self.is_imported.into())
+            .byte(self.is_restored_upload.into())
+            .finish()
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -55,6 +58,7 @@ impl Row for Record {
         };
         let is_derived = row.byte() == Some(1);
         let is_imported = row.byte() == Some(1);
+        let is_restored_upload = row.byte() == Some(1);
         let Wish { options, first_pinned, .. } = wish;
         (id != 0).then_some(Self {
             id,
@@ -62,6 +66,7 @@ impl Row for Record {
             created,
             is_derived,
             is_imported,
+            is_restored_upload,
             intent,
             options,
             first_pinned,

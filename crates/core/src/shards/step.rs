@@ -75,6 +75,7 @@ impl Record {
         }
         Some(match self.state {
             State::Uploading | State::Complete if facts.is_in_request => return None,
+            State::Uploading | State::Interrupted if self.is_restored_upload => return None,
             State::Uploading if facts.is_worker => Step::Interrupt,
             State::Uploading | State::Interrupted if facts.now.since(facts.active) >= facts.patience => {
                 Step::Abandon

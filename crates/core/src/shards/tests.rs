@@ -41,7 +41,7 @@ fn complete() -> Record {
 /// Encodes a record as 0.6.0 does.
 fn without_intent(record: &Record) -> Vec<u8> {
     let mut row = record.encode();
-    row.truncate(row.len() - 1 - record.intent.write(RowWriter::new(0)).finish().len());
+    row.truncate(row.len() - 2 - record.intent.write(RowWriter::new(0)).finish().len());
     row
 }
 

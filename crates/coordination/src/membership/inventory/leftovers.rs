@@ -95,6 +95,26 @@ impl Inventory {
         found.await
     }
 
+    /// Answers [`PeerQuery::Lineages`](crate::roster::peer_query::PeerQuery::Lineages).
+    pub(crate) async fn lineages_of_removed(
+        &self,
+        cids: Vec<String>,
+    ) -> Result<Vec<Vec<(String, u32)>>, ApiError> {
+        let found = self.pinset.view(move |view| {
+            let mut lineages = Vec::new();
+            for cid in cids {
+                let key = cid.parse().ok().map(|cid: Cid| PinKey::from_cid(&cid));
+                let removed = key.map(|key| removed::get(view, &key, now())).transpose()?.flatten();
+                let descents = removed.iter().flat_map(|removed| removed.pin.lineage.descents());
+                lineages.push(
+                    descents.map(|descent| (descent.first.cid().to_string(), descent.generation)).collect(),
+                );
+            }
+            Ok(lineages)
+        });
+        found.await
+    }
+
     pub(crate) async fn is_guard(&self, pin: &Cid) -> Result<bool, ApiError> {
         let Some(kept) = self.ipfs.kept_blocks() else { return Ok(false) };
         Ok(kept.is_guard(lengthen(pin)).await?)

@@ -10,6 +10,7 @@ use crate::{
 };
 use cluster_core::{
     Cid, PeerId, PinKey,
+    pin::{Descent, Lineage},
     pinset::{
         TrackedState, TrackerInput, TrackerOutcome, read,
         store_origin::{self, StoreOrigin, UNLISTED_KEY},
@@ -21,13 +22,20 @@ use cluster_core::{
 };
 use cluster_runtime::{delay_after, round};
 use futures_util::{TryStreamExt, future::join_all};
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 use tokio::time::{Instant, sleep};
 
 /// Prefix of the rows in [`Tree::Meta`] that name the pins which the pinset has not mentioned yet.
 const PREFIX: &[u8] = b"untracked/";
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
+
+/// Pins that have left the pinset.
+type Removed = BTreeMap<PinKey, Lineage>;
+
+fn parse_key(cid: &str) -> Option<PinKey> {
+    Some(PinKey::from_cid(&cid.parse::<Cid>().ok()?))
+}
 
 fn row_key(key: &PinKey) -> Vec<u8> {
     [PREFIX, key.as_bytes()].concat()
@@ -66,7 +74,8 @@ impl Recovery {
         let mut pages = inventory.daemon_pins();
         while let Some(page) = pages.try_next().await? {
             let mut batch = Batch::new();
-            for key in self.track(page.iter().map(|pin| PinKey::from_cid(&pin.cid)).collect(), &[]).await? {
+            let keys = page.iter().map(|pin| PinKey::from_cid(&pin.cid)).collect();
+            for key in self.track(keys, &Removed::new()).await? {
                 if !inventory.is_guard(&key.cid()).await? {
                     batch.put(Tree::Meta, row_key(&key), []);
                 }
@@ -112,32 +121,56 @@ impl Recovery {
         Ok(false)
     }
 
-    async fn removed_among(&self, keys: &[PinKey], asked: &[PeerId]) -> Result<Vec<PinKey>, ApiError> {
+    async fn removed_among(&self, keys: &[PinKey], asked: &[PeerId]) -> Result<Removed, ApiError> {
         let Inventory { roster, pinset, .. } = &*self.inventory;
         // In Kubo, another program may have pinned what the cluster had removed earlier.
         let since = if self.has_node() { 0 } else { pinset.view(store_origin::missed_since).await?.0 };
         let query =
             PeerQuery::Removed { since, cids: keys.iter().map(|key| key.cid().to_string()).collect() };
-        let mut removed = Vec::new();
+        let mut removed = Removed::new();
         for peer in asked {
             let cids: Vec<String> = match query.ask(roster.local, &*roster.calls(*peer)).await {
                 Err(error) if is_unknown(&error) => continue,
                 answer => answer?,
             };
-            removed.extend(cids.iter().filter_map(|cid| Some(PinKey::from_cid(&cid.parse::<Cid>().ok()?))));
+            let mut lineages = self.lineages_from(*peer, &cids).await?.into_iter();
+            for cid in cids {
+                let lineage = lineages.next().unwrap_or_default();
+                let Some(key) = parse_key(&cid) else { continue };
+                let known = removed.entry(key).or_default();
+                *known = known.descents().iter().chain(lineage.descents()).cloned().collect();
+            }
         }
         Ok(removed)
     }
 
+    /// Returns an empty list if `peer` knows no lineages.
+    async fn lineages_from(&self, peer: PeerId, cids: &[String]) -> Result<Vec<Lineage>, ApiError> {
+        if cids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let roster = &self.inventory.roster;
+        let lineages: Vec<Vec<(String, u32)>> =
+            match PeerQuery::Lineages(cids.to_vec()).ask(roster.local, &*roster.calls(peer)).await {
+                Err(error) if is_unknown(&error) => Vec::new(),
+                answer => answer?,
+            };
+        let descent =
+            |(first, generation): (String, u32)| Some(Descent { first: parse_key(&first)?, generation });
+        Ok(lineages.into_iter().map(|descents| descents.into_iter().filter_map(descent).collect()).collect())
+    }
+
     /// Tells the tracker of those `keys` that are in the pinset, or were `removed`. Returns those that it does not track.
-    async fn track(&self, keys: Vec<PinKey>, removed: &[PinKey]) -> Result<Vec<PinKey>, ApiError> {
+    async fn track(&self, keys: Vec<PinKey>, removed: &Removed) -> Result<Vec<PinKey>, ApiError> {
         let Inventory { pinset, tracker, .. } = &*self.inventory;
         let (rows, keys) = pinset.view(move |view| Ok((read::tracker_rows(view, &keys)?, keys))).await?;
         let left = keys.into_iter().zip(rows).map(|(key, row)| async move {
             let input = match row.map(|row| row.state) {
                 Some(TrackedState::Remote) => TrackerInput::Found { key: key.clone() },
                 Some(_) => return None,
-                None if removed.contains(&key) => TrackerInput::FoundRemoved { key: key.clone() },
+                None if let Some(lineage) = removed.get(&key) => {
+                    TrackerInput::FoundRemoved { key: key.clone(), lineage: lineage.clone() }
+                }
                 None => return Some(key),
             };
             (tracker.transition(input).await == TrackerOutcome::Ignored).then_some(key)

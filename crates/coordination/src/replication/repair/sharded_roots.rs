@@ -303,11 +303,18 @@ fn failed_split(record: &Record) -> Option<Problem> {
 
 fn unfinished_upload(record: &Record, parts: &[Part], has_worker: bool) -> Option<Problem> {
     let (shard, bytes) = (parts.first()?.cid, parts.iter().map(|part| part.size).sum());
-    (record.state == State::Interrupted || (record.state == State::Uploading && !has_worker)).then(|| {
-        Problem::general(format!(
-            "a sharded upload has broken off, and its {} are kept for a day: repeat it to resume, or free them with \
-             `cluster-ctl pin rm {shard}`",
-            ByteSize::readable(bytes, bytes)
-        ))
-    })
+    let size = ByteSize::readable(bytes, bytes);
+    let cause = match record.state {
+        State::Uploading | State::Interrupted if record.is_restored_upload => format!(
+            "the restored state has {size} of a sharded upload, which may have ended well since: get it back with `cluster-ctl \
+             pin add --shard <CID>`, or add it again. Then free them with `cluster-ctl pin rm {shard}`"
+        ),
+        State::Uploading if has_worker => return None,
+        State::Uploading | State::Interrupted => format!(
+            "a sharded upload has broken off, and its {size} are kept for a day: repeat it to resume, or free them with \
+             `cluster-ctl pin rm {shard}`"
+        ),
+        _ => return None,
+    };
+    Some(Problem::general(cause))
 }

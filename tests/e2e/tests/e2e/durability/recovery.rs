@@ -1,5 +1,6 @@
 //! Follows the recovery procedures of the manual, and the remedies that errors print. The cluster is used after each.
 
+mod missed_changes;
 mod new_identity;
 mod new_machine;
 

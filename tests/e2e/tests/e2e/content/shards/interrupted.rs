@@ -58,3 +58,26 @@ fn an_upload_that_nobody_repeats_is_given_up_after_a_day() {
     }
     archive.until_pins(0);
 }
+
+#[test]
+fn an_upload_in_a_restored_backup_stays_until_the_operator_gives_it_up() {
+    let (mut archive, ..) = after_a_killed_upload();
+    archive.until("ctl backup cluster.age");
+    archive.cluster.members.iter_mut().for_each(|member| member.peer.kill().unwrap());
+    let shards = archive.run("service state restore --force cluster.age; service state export | wc -l");
+    // Alone, the peer goes by its own clock.
+    let lost = archive.cluster.members.remove(1);
+    archive.cluster.members[0].peer.start().unwrap();
+    archive.until(&format!("ctl peers rm --force --forget {}", lost.peer.id()));
+    let peer = &mut archive.cluster.members[0].peer;
+    peer.stop().unwrap();
+    peer.shift_clock("+25h");
+    peer.start().unwrap();
+    // The job that would give the upload up has had its turn once it has ended this root.
+    archive.run("echo other | ctl add -Q --shard --replication 1 --expire-in 3s -");
+    archive.until("test -z \"$(ctl pin ls)\"");
+    archive.until_pins(shards.parse().unwrap());
+
+    archive.run("ctl pin rm $({ ctl health content || true; } | grep -o 'restored state.*pin rm [[:alnum:]]*' | awk '{ print $NF }')");
+    archive.until_pins(0);
+}

@@ -1,0 +1,53 @@
+//! Recoveries of a peer that was off while its pins were changed.
+
+use super::{add_on, until_gone};
+use cluster_e2e::operator::{script, until_ok};
+use cluster_testkit::{cluster::Cluster, peer::Holder::Node};
+
+#[test]
+fn a_holder_with_a_new_store_keeps_a_replaced_pin_for_its_successor() {
+    const NOBODY_HAS_IT: &str = "QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG";
+    let mut fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
+    fleet.members[0].until_offers(2).unwrap();
+    let [first, second] = [(); 2].map(|()| add_on(&fleet, 1));
+    let replace = |old: &str, new: &str| {
+        format!("ctl pin update --no-status {old} {new}; ctl pin rm --no-status {old}")
+    };
+    // So the pin that the holder has is not the first of its chain.
+    script(&fleet.members[0], &replace(&first, &second)).ok();
+    until_gone(&fleet, &first);
+
+    fleet.members[1].peer.stop().unwrap();
+    script(&fleet.members[0], &replace(&second, NOBODY_HAS_IT)).ok();
+    script(&fleet.members[1], "service state cleanup --force").ok();
+    let holder = &mut fleet.members[1];
+    holder.peer.start().unwrap();
+    until_ok(holder, &format!("ctl status --local {second} | grep 'kept until {NOBODY_HAS_IT}'"));
+    until_ok(holder, "ctl ipfs gc --local");
+    holder.own_blocks(&second).unwrap();
+
+    fleet.ctl(&["pin", "rm", "--no-status", NOBODY_HAS_IT]);
+    until_gone(&fleet, &second);
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_recovery_from_a_lost_majority_postpones_expiries_for_all_members() {
+    let mut fleet = Cluster::start("raft", &[Node; 2], &[]).unwrap();
+    let cid = script(&fleet.members[0], "echo kept | ctl add -Q --wait --expire-in 1h -").ok();
+    for member in &mut fleet.members {
+        member.peer.stop().unwrap();
+        member.peer.shift_clock("+2h");
+    }
+    let warnings = script(
+        &fleet.members[0],
+        "faketime -f +2h \"$SERVICE\" -c peer state raft recover-from-lost-majority --force",
+    );
+    assert!(warnings.err.contains("postponed by 7 days from now: 1"), "{warnings:?}");
+    fleet.members[0].peer.start().unwrap();
+    script(&fleet.members[1], "service state cleanup --force").ok();
+    fleet.members[1].peer.start().unwrap();
+
+    let listed = script(&fleet.members[0], &format!("ctl pin ls {cid}")).ok();
+    until_ok(&fleet.members[1], &format!("test \"$(ctl pin ls {cid})\" = '{listed}'"));
+}
