@@ -74,7 +74,7 @@ impl Sharding {
     }
 
     /// Lists the peers that confirm a complete copy of `pin`.
-    pub(super) async fn confirmed(&self, pin: &Pin) -> Vec<PeerId> {
+    pub(crate) async fn confirmed(&self, pin: &Pin) -> Vec<PeerId> {
         let mut holders = self.roster.running_holders(pin);
         // While another claim keeps the CID on every peer, the operator's pin has no holders of its own.
         if pin.allocations.is_empty() {

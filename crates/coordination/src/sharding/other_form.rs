@@ -2,7 +2,10 @@
 //! (reference/behaviour.md#if-pinned-content-is-added-again).
 
 use super::{Sharding, impossible};
-use crate::ownership::claims::{Kept, RECHECKS, UploadedRoot};
+use crate::{
+    ownership::claims::{Kept, RECHECKS, UploadedRoot},
+    sync::status::Changes,
+};
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
@@ -62,11 +65,21 @@ impl Sharding {
 
     /// Gives `record` what it would have kept of a pin that has arrived only after the upload. Returns whether there is one.
     pub(super) async fn inherit_from_unseen_pin(&self, record: &Record) -> Result<bool, ApiError> {
-        let own = record.clone();
-        let unseen = self.pinset.view(move |view| read::weakened_unawares(view, &own)).await?;
-        let Some(unseen) = unseen else { return Ok(false) };
-        self.update_unchanged(record, |newest| newest.inheriting_from(&unseen)).await?;
+        if self.unseen_pin(record).await?.is_none() {
+            return Ok(false);
+        }
+        // The pin can arrive before the wish that it comes from, or before its removal.
+        let has_synced =
+            self.sync_status.catch_up(Changes::All).await.is_ok() && self.tables.sync_public_rows().await;
+        if has_synced && let Some(unseen) = self.unseen_pin(record).await? {
+            self.update_unchanged(record, |newest| newest.inheriting_from(&unseen)).await?;
+        }
         Ok(true)
+    }
+
+    pub(super) async fn unseen_pin(&self, record: &Record) -> Result<Option<Pin>, ApiError> {
+        let own = record.clone();
+        self.pinset.view(move |view| read::weakened_unawares(view, &own)).await
     }
 
     /// Returns whether `root` has its shards, and no whole pin that would take the blocks of an upload.

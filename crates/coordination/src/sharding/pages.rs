@@ -94,19 +94,21 @@ impl Roots {
         {
             let search = self.search.clone();
             let next_page = move |view: &dyn Snapshot| {
-                Ok((read::next_shown(view, &search, &mut cursor, ROOTS_AT_ONCE)?, cursor))
-            };
-            let (records, cursor) = sharding.pinset.view(next_page).await?;
-            let mut has_more = !cursor.is_done();
-            for record in records {
-                let Some(pin) = record.to_pin() else { continue };
-                if self.search.matches(&pin) {
-                    self.unlisted.push_back((place(&self.search, &pin, true), record));
-                } else if is_after_range(&self.search, &pin) {
-                    has_more = false;
+                let mut found = Vec::new();
+                let mut has_left_range = false;
+                for record in read::next_shown(view, &search, &mut cursor, ROOTS_AT_ONCE)? {
+                    let Some(pin) = record.to_pin() else { continue };
+                    has_left_range |= is_after_range(&search, &pin);
+                    if search.finds(view, &pin)? {
+                        found.push((place(&search, &pin, true), record));
+                    }
                 }
-            }
-            self.cursor = has_more.then_some(cursor);
+                let has_more = !cursor.is_done() && !has_left_range;
+                Ok((found, has_more.then_some(cursor)))
+            };
+            let (found, rest) = sharding.pinset.view(next_page).await?;
+            self.unlisted.extend(found);
+            self.cursor = rest;
         }
         Ok(())
     }

@@ -56,8 +56,16 @@ pub enum SearchError {
 }
 
 impl PinSearch {
-    fn matches_by_owner(&self, view: &dyn Snapshot, pin: &Pin) -> Result<bool, StoreError> {
-        let Some(text) = self.text.as_ref().filter(|_| pin.is_claimed) else { return Ok(false) };
+    /// Like [`PinSearch::matches`], but also looks for the text among the claims on `pin`, which may be a sharded root.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn finds(&self, view: &dyn Snapshot, pin: &Pin) -> Result<bool, StoreError> {
+        if self.matches(pin) {
+            return Ok(true);
+        }
+        let may_have_claims = pin.is_claimed || pin.kind == PinKind::Meta;
+        let Some(text) = self.text.as_ref().filter(|_| may_have_claims) else { return Ok(false) };
         let has_text = |claim: &claims::Claim| {
             contains(&claim.pin.options.name, text) || contains(&claim.owner.to_string(), text)
         };
@@ -162,7 +170,7 @@ pub fn page(
                     || pin.created_millis().is_some_and(|at| position.starts_with(&at.0.to_be_bytes()))
             };
             if let Some(pin) = pin.filter(is_its_row)
-                && (search.matches(&pin) || search.matches_by_owner(snapshot, &pin)?)
+                && search.finds(snapshot, &pin)?
             {
                 found.pins.push(pin);
             }

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 pub struct RootCount {
     /// The roots, which are not in the pinset.
     pub roots: u64,
-    /// The stored pins that are shards or manifests.
+    /// The stored pins that are shards or manifests, and no pins of anybody besides.
     pub shards: u64,
     /// The stored pins with the CID of a root, as during a conversion.
     pub whole_forms: u64,
@@ -22,12 +22,12 @@ pub struct RootCount {
 impl RootCount {
     /// Counts in the whole pinset. It reads no record that is at rest.
     pub fn read(view: &dyn Snapshot) -> Result<Self, StoreError> {
-        let Tally { roots, split_roots, derived_pins, shards, .. } = Tally::read(view)?;
+        let Tally { roots, split_roots, derived_pins, shards, hidden_shards } = Tally::read(view)?;
         // A follower has the records without their claims. It lists the shards, and no root.
         if split_roots > 0 && shards == 0 {
             return Ok(Self::default());
         }
-        Ok(Self { roots, shards, whole_forms: derived_pins + plain_whole_forms(view)? })
+        Ok(Self { roots, shards: hidden_shards, whole_forms: derived_pins + plain_whole_forms(view)? })
     }
 
     /// Returns the number of stored pins that listings leave out.

@@ -130,7 +130,16 @@ pub fn revive(
         if known.iter().any(is_kept) || has_seen_it_end {
             continue;
         }
-        let mut revived = record.revived(random(), record.options.clone(), local, now);
+        let mut options = record.options.clone();
+        // The label in an export of a Go peer has no name for a derived record, but the line of the root block has.
+        if record.is_derived
+            && !has_its_claims
+            && let Some(root_block) = pinset::read::untagged_pin(&*view, &PinKey::from_cid(&root))?
+            && options.name.is_empty()
+        {
+            options.name = root_block.options.name;
+        }
+        let mut revived = record.revived(random(), options, local, now);
         revived.is_derived = has_its_claims;
         revived.is_imported = true;
         // Another peer may still have the original, without the expiry. That one must count, and so be the later one.

@@ -89,6 +89,12 @@ impl Intent {
         self.edits.keys().next_back().map(|id| id.at)
     }
 
+    /// Lists the options of the conversions to a whole pin that have lost to a concurrent edit.
+    pub(super) fn lost_conversions(&self) -> impl Iterator<Item = &PinOptions> {
+        let lost = self.edits.values().rev().skip(1);
+        lost.filter(|wish| wish.form == Form::Whole).map(|wish| &wish.options)
+    }
+
     /// Returns whether the request for that wish has ended the whole pin that it knew. 0.6.0 left that to its job.
     pub(super) fn has_ended_whole_pin(&self) -> bool {
         self.edits.keys().next_back().is_some_and(|id| id.author != UNKNOWN_AUTHOR)

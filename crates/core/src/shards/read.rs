@@ -10,7 +10,9 @@ pub use due::{
     awaiting_its_shards, backlog, backlog_of, ended, lacks_claims_of_a_layout, lacks_released_claims,
     overdue, released_whole_form,
 };
-pub use listing::{HiddenPins, SkippedShards, next_shown, roots_after, shown_among, skip_shards};
+pub use listing::{
+    HiddenPins, SkippedShards, next_shown, pinned_shards_among, roots_after, shown_among, skip_shards,
+};
 pub use parts::{claiming, claims_of, former_parts, judged_parts, parts};
 
 use super::{
@@ -134,6 +136,13 @@ pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<
     let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
     let whole =
         whole.filter(|pin| knew_of_none || (record.intent.has_ended_whole_pin() && !is_imported(pin)));
+    // The pin that a conversion has made loses with its wish, unless somebody has strengthened it since.
+    let is_of_lost_conversion = |pin: &Pin| {
+        let asks_as_much =
+            |options: &PinOptions| !pin.is_weakened_by(&Pin { options: options.clone(), ..own.clone() });
+        record.intent.lost_conversions().any(asks_as_much)
+    };
+    let whole = whole.filter(|pin| !is_of_lost_conversion(pin));
     let mut older = of_root(view, &own.key())?;
     older.retain(|other| other.is_live() && !other.is_derived && record.is_later_than(other));
     older.retain(|other| knew_of_none || other.intent.edited() > record.intent.edited());

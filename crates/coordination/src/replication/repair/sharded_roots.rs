@@ -113,6 +113,13 @@ impl ShardedRoots {
         census.below_factor + whole.map(|(_, pins)| pins).sum::<u64>() + roots.count() as u64
     }
 
+    fn add_pin(&mut self, pin: Pin, weakest: Option<Copies>) {
+        let mut census = Census::default();
+        count(&mut census, weakest);
+        self.weakest.push(weakest);
+        self.roots.insert(pin.key(), (pin, census));
+    }
+
     pub(super) fn add_to(&self, census: &mut Census) {
         self.weakest.iter().for_each(|weakest| count(census, *weakest));
     }
@@ -171,12 +178,21 @@ impl RepairService {
             if !is_joining && shown.get(&pin.key()).is_none_or(|it| it.id != record.id) {
                 continue;
             }
+            let wanted = self.sharding.wanted(record).await?;
+            // Nobody pins such a root. Its shards stay only as the source of somebody's whole pin.
+            let is_source = record.is_derived && !wanted.has_dependents;
+            let fed = whole.as_ref().filter(|whole| is_source && whole.depth != PinDepth::DIRECT);
+            if let Some(fed) = fed
+                && !self.sharding.confirmed(fed).await.is_empty()
+            {
+                continue;
+            }
             judged.problems.extend(failed_split(record));
-            let factors = self.sharding.wanted(record).await?.factors;
+            let factors = fed.map_or(wanted.factors, |fed| fed.options.replication);
             let weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
             if let Some(whole) = whole {
                 let is_recursive = whole.depth != PinDepth::DIRECT;
-                let is_form = !is_recursive || !self.is_wanted_whole(record, &whole).await?;
+                let is_form = is_source || !is_recursive || !self.is_wanted_whole(record, &whole).await?;
                 // The whole form counts until there are shards, and for as long as those have fewer copies.
                 if is_recursive
                     && (record.layout.is_none()
@@ -199,13 +215,25 @@ impl RepairService {
                 }
             }
             let has_arrived = record.layout.is_some() || !record.is_derived;
-            let weakest = has_arrived.then_some(weakest);
-            let mut census = Census::default();
-            count(&mut census, weakest);
-            judged.weakest.push(weakest);
-            judged.roots.insert(pin.key(), (pin, census));
+            judged.add_pin(pin, has_arrived.then_some(weakest));
         }
+        self.count_pinned_shards(&mut judged, living).await?;
         Ok(judged)
+    }
+
+    /// A shard that somebody has pinned by its own CID is a pin besides.
+    async fn count_pinned_shards(&self, judged: &mut ShardedRoots, living: &Living) -> Result<(), ApiError> {
+        let shards = Vec::from_iter(
+            judged.parts.iter().filter(|(_, part)| part.root.is_some()).map(|(key, _)| key.clone()),
+        );
+        for pin in self.pinset.view(move |view| read::pinned_shards_among(view, &shards)).await? {
+            let Some(part) = judged.parts.get_mut(&pin.key()) else { continue };
+            part.counted_as.push(pin.cid);
+            let set = part.set.clone().unwrap_or_else(|| living.everywhere());
+            let copies = living.judge(&set, &part.lacking, &part.surplus);
+            judged.add_pin(pin, Some(copies));
+        }
+        Ok(())
     }
 
     /// Returns whether the `weakest` shard of `record` is below its minimum, and the `whole` form has more copies.

@@ -76,15 +76,16 @@ impl PinSearch {
         let created = pin.created_millis();
         self.kinds.matches(pin.kind)
             && self.matches_labels(&pin.options)
+            && self.text.as_ref().is_none_or(|text| contains(&pin.options.name, text))
             && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
             && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
     }
 
-    /// Returns whether the name and the metadata match.
+    /// Returns whether the name and the metadata meet the conditions that no claim could meet in their place.
     pub(crate) fn matches_labels(&self, options: &PinOptions) -> bool {
         self.name.as_ref().is_none_or(|name| *name == options.name)
             && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
-            && self.name_part.iter().chain(&self.text).all(|part| contains(&options.name, part))
+            && self.name_part.as_ref().is_none_or(|part| contains(&options.name, part))
             && self.metadata.iter().all(|(key, value)| options.metadata.get(key) == Some(value))
     }
 

@@ -2,14 +2,17 @@
 
 use super::{by_id, listed, shown};
 use crate::{
-    Cid, PinKey,
+    Cid, Pin, PinKey,
     claims::{self, Claim, Owner},
-    pinset::search::{PinSearch, SearchOrder},
+    pinset::{
+        self,
+        search::{PinSearch, SearchOrder},
+    },
     ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
     shards::{
         Record,
         index::{List, id_in},
-        tally,
+        tally::{self, Tally},
     },
 };
 use std::{
@@ -69,6 +72,22 @@ pub fn shown_among(view: &dyn Snapshot, mut keys: Vec<PinKey>) -> Result<BTreeSe
         rest = later;
     }
     Ok(found)
+}
+
+/// Reads the pins of those `shards` that listings show, because somebody wants them by their own CIDs.
+pub fn pinned_shards_among(view: &dyn Snapshot, shards: &[PinKey]) -> Result<Vec<Pin>, StoreError> {
+    let counts = Tally::read(view)?;
+    if counts.hidden_shards == counts.shards {
+        return Ok(Vec::new());
+    }
+    let mut hidden = HiddenPins::new(view);
+    let mut pins = Vec::new();
+    for key in shards {
+        if !hidden.contains(&key.cid())? {
+            pins.extend(pinset::read::untagged_pin(view, key)?);
+        }
+    }
+    Ok(pins)
 }
 
 /// Hidden shards that follow one another in the pinset.

@@ -1,10 +1,10 @@
 //! A root is one pin wherever pins are counted (reference/shards.md#counts).
 
-use super::Archive;
+use super::{ADD, Archive};
 use crate::membership::collaborative::{open, volunteer};
 use cluster_e2e::{
     metrics::scrape,
-    operator::{PINNING, json},
+    operator::{PINNING, json, script_of, tenant},
 };
 use cluster_testkit::{
     cluster::WATCHFUL,
@@ -135,4 +135,23 @@ async fn a_volunteer_sees_how_much_of_a_root_it_holds() {
         (1..total).contains(&held) && list.contains(&format!("shard of archive ({held} of {total} here)"))
     };
     follower.until_listed(&mut running, "it says how many shards it holds", says_its_share).await.unwrap();
+}
+
+#[test]
+fn a_shard_that_is_pinned_by_its_own_cid_is_a_pin_besides() {
+    let archive = Archive::small();
+    archive.run(&format!("ctl pin add --replication 1 --wait {}", archive.shards()[0].cid));
+    archive.until("test $(ctl pin ls | wc -l) = 2; ctl totals | grep -x 'pins: 2'; ctl health content | grep -x 'pins: 2'");
+}
+
+#[test]
+fn a_removed_root_counts_no_more_beside_a_whole_pin_while_a_writer_is_off() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL);
+    let token = tenant(archive.peer(), "acme", "--replication 2");
+    archive.root = script_of(archive.peer(), &token, ADD).ok();
+    archive.run("ctl publish site /ipfs/$ROOT");
+    archive.until("ctl health content");
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.until(&format!("CLUSTER_TOKEN={token} ctl pin rm --no-status $ROOT"));
+    archive.until("ctl health content >health; grep -x 'pins: 1' health");
 }

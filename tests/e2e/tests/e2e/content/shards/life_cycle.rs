@@ -82,6 +82,20 @@ fn opposite_conversions_leave_one_form() {
 }
 
 #[test]
+fn a_conversion_undoes_no_later_edit() {
+    let mut archive = Archive::on_two_peers();
+    let shards = archive.shards().len();
+    archive.run_apart(
+        "ctl pin add --no-status --shard=false $ROOT",
+        "ctl pin edit --no-status --name later --replication 1 --expire-in 10h $ROOT",
+    );
+    archive.until_listed_with("later | META-PIN | Repl. Factor: 1--1.*Exp: 2");
+    archive.until_pins(shards);
+    archive.until_listed_with("later | META-PIN | Repl. Factor: 1--1.*Exp: 2");
+    archive.assert_readable();
+}
+
+#[test]
 fn a_root_that_two_peers_convert_at_once_counts_once() {
     let mut archive = Archive::empty("crdt", &[Node; 2], &IMPATIENT);
     archive.root = archive.run("ctl add -Qr --rmin 1 --rmax 2 --wait archive");

@@ -1,7 +1,8 @@
 //! Pages of a listing have the roots among the whole pins, and no shards.
 
-use super::Archive;
+use super::{ADD, Archive};
 use cluster_client::{Client, Order, Search};
+use cluster_e2e::operator::{script_of, tenant};
 use cluster_testkit::peer::Holder::Node;
 
 /// Roots and whole pins take turns, and have CIDs of both versions, so that they mix with the shards in each order.
@@ -59,5 +60,19 @@ async fn pages_of_any_size_give_the_same_listing() {
                 assert_eq!(names(client, &search, limit).await, at_once, "{limit} at a time of {search:?}");
             }
         }
+    }
+}
+
+#[test]
+fn a_search_finds_a_root_by_its_owners() {
+    let mut archive = Archive::empty("crdt", &[Node], &[]);
+    let token = tenant(archive.peer(), "acme", "");
+    archive.root = script_of(archive.peer(), &token, ADD).ok();
+    let own = archive.run("echo own | ctl add -Q --shard --name own -");
+    archive.run(&format!("ctl publish site /ipfs/{own}"));
+    for (text, expected) in
+        [("acme", &*archive.root), ("archive", &archive.root), ("site", &own), ("nobody", "")]
+    {
+        assert_eq!(archive.run(&format!("ctl pin ls --search {text} | cut -d ' ' -f 1")), expected, "{text}");
     }
 }
