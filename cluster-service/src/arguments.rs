@@ -269,7 +269,11 @@ pub(crate) enum IpfsVerb {
     },
     /// Accept this peer's pinset as complete after its store was lost, and discard the unclaimed blocks of its embedded node
     #[command(after_help = "ipfs trust-pinset")]
-    TrustPinset,
+    TrustPinset {
+        /// Also unpin what the embedded node keeps although the pinset lacks it, such as content that is newer than a restored backup
+        #[arg(long)]
+        unpin_others: bool,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -303,7 +307,7 @@ impl IpfsVerb {
                 IpfsCommand::VerifyBackup(folder)
             }
             Self::Backup { verb: None, folder } => IpfsCommand::Backup(folder.unwrap_or_default()),
-            Self::TrustPinset => IpfsCommand::TrustPinset,
+            Self::TrustPinset { unpin_others } => IpfsCommand::TrustPinset { unpin_others },
         };
         Command::Ipfs { base, command }
     }

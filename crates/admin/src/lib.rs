@@ -71,7 +71,7 @@ pub use reconfigured::adapt_to_configuration;
 pub use running_peer::own_disks;
 pub use starts::RaftRecord;
 pub use trial::try_stores;
-pub use trust_pinset::{TrustError, trust_pinset};
+pub use trust_pinset::{OtherPins, TrustError, trust_pinset};
 
 use cluster_config::Prepared;
 use cluster_consensus::crdt::Mark;

@@ -5,11 +5,11 @@ use crate::{BesideGo, OpenedState, StateError, content, missing_mounts};
 use cluster_blockstore::{Node, pin_adoption};
 use cluster_config::Prepared;
 use cluster_core::{
-    Cid,
+    Cid, PinKey,
     pinset::{
         TrackedState,
         counters::{Counter, Counters},
-        read::TrackedCursor,
+        read::{self, TrackedCursor},
         store_origin::{self, StoreOrigin},
     },
     ports::{
@@ -18,11 +18,15 @@ use cluster_core::{
         ipfs_connector::{IpfsError, IpfsPin, IpfsPinStatus},
     },
 };
+use futures_util::{StreamExt, TryStreamExt, stream};
 use indicatif::BinaryBytes;
 use std::{collections::HashSet, sync::Arc};
 
 /// How many pins without a copy are named. All are counted.
 const NAMED_PINS: usize = 20;
+
+/// Unpins that run together share a write to the disk.
+const UNPINNED_AT_ONCE: usize = 256;
 
 /// Why `ipfs trust-pinset` failed.
 #[derive(Debug, thiserror::Error)]
@@ -41,11 +45,20 @@ impl From<StoreError> for TrustError {
     }
 }
 
+/// What becomes of the pins of an embedded node that the pinset lacks, such as those that are newer than a restored backup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OtherPins {
+    /// They are only counted.
+    Keep,
+    /// Their content becomes garbage. Nothing else frees the shards among them, whose CIDs no user knows.
+    Unpin,
+}
+
 /// Runs the command, and reports on standard error.
 ///
 /// # Errors
 /// A disk is not mounted, or the store or the node fails.
-pub fn trust_pinset(prepared: &Prepared) -> Result<(), TrustError> {
+pub fn trust_pinset(prepared: &Prepared, others: OtherPins) -> Result<(), TrustError> {
     if let Some(missing) = missing_mounts(&prepared.base, &prepared.config).pop() {
         return Err(StateError::from(missing).into());
     }
@@ -61,6 +74,7 @@ pub fn trust_pinset(prepared: &Prepared) -> Result<(), TrustError> {
                 .map_err(StateError::Thread)?;
             let node = content::node(prepared, embedded, &*opened.store)?;
             runtime.block_on(discard_unclaimed(&node, &opened.store))?;
+            runtime.block_on(settle_other_pins(&node, &*opened.store, others))?;
             node.close()?;
         }
     }
@@ -76,6 +90,34 @@ async fn discard_unclaimed(node: &Node, store: &Arc<dyn Datastore>) -> Result<()
             "discarded {} of unclaimed blocks, which the next collection deletes",
             BinaryBytes(bytes)
         ),
+    }
+    Ok(())
+}
+
+async fn settle_other_pins(node: &Node, store: &dyn Datastore, others: OtherPins) -> Result<(), TrustError> {
+    let view = store.long_snapshot()?;
+    let mut pins = node.pin_ls(IpfsPinStatus::Recursive).chain(node.pin_ls(IpfsPinStatus::Direct));
+    let mut unknown = Vec::new();
+    while let Some(pin) = pins.try_next().await? {
+        if read::tracker_row(&*view, &PinKey::from_cid(&pin.cid))?.is_none() {
+            unknown.push(pin.cid);
+        }
+    }
+    let count = unknown.len();
+    match others {
+        OtherPins::Keep if count == 0 => {}
+        OtherPins::Keep => eprintln!(
+            "whole pins and shards that the node keeps, although the pinset lacks them: {count}. --unpin-others frees them"
+        ),
+        OtherPins::Unpin => {
+            stream::iter(unknown)
+                .map(Ok)
+                .try_for_each_concurrent(UNPINNED_AT_ONCE, |cid| node.unpin(cid))
+                .await?;
+            eprintln!(
+                "unpinned whole pins and shards that the pinset lacks: {count}. The next collection deletes their blocks"
+            );
+        }
     }
     Ok(())
 }

@@ -48,7 +48,6 @@ use cluster_core::{
     tables::{UsesShards, Write},
 };
 use cluster_fetch::ContentReader;
-use cluster_runtime::now;
 use parking_lot::Mutex;
 use std::{
     collections::BTreeSet,
@@ -198,7 +197,9 @@ impl Sharding {
 
     /// Notes the progress of an unchanged record.
     async fn advance(&self, record: &Record, state: State) -> Result<(), ApiError> {
-        self.update_unchanged(record, |it| it.progressed(state, self.roster.local, now())).await.map(drop)
+        self.update_unchanged(record, |it| it.progressed(state, self.roster.local, self.roster.dating_time()))
+            .await
+            .map(drop)
     }
 
     /// Removes the wishes of an unchanged record, which have expired, or are kept in another place.

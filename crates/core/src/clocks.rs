@@ -45,6 +45,11 @@ impl Clock {
         self.offset - other.offset > (self.uncertainty + TOLERANCE).as_millis().cast_signed()
     }
 
+    /// Returns the clock that shows the least time that this one may.
+    fn at_least(self) -> Self {
+        Self { offset: self.offset - self.uncertainty.as_millis().cast_signed(), uncertainty: Duration::ZERO }
+    }
+
     fn agrees_with(self, other: Self) -> bool {
         !self.is_ahead_of(other) && !other.is_ahead_of(self)
     }
@@ -89,6 +94,8 @@ pub struct ClockVerdict {
     pub agreed: AgreedTime,
     /// The clock of the majority, or else the earliest; `None` if no other writer is heard.
     pub reference: Option<Clock>,
+    /// The latest of the other writers' clocks that no majority speaks against.
+    pub latest: Option<Clock>,
     /// How this peer dates new expiries.
     pub dating: Dating,
     /// The writers that disagree with the majority, or without one with this peer.
@@ -176,11 +183,15 @@ impl ClockJudge {
             Standing::Confirmed => AgreedTime::running(now),
             _ => AgreedTime::stopped(self.agreed.time.min(reference.time(steady))),
         };
+        let others = witnesses.clocks.iter().map(|(_, clock)| *clock);
+        let credible = others.filter(|clock| majority.is_none_or(|majority| clock.agrees_with(majority)));
+        let latest = credible.map(Clock::at_least).max();
         all.retain(|(_, clock)| !clock.agrees_with(majority.unwrap_or(own)));
         ClockVerdict {
             standing,
             agreed: self.agreed_time(steady),
             reference: Some(reference),
+            latest,
             dating,
             dissenters: all,
         }
@@ -311,6 +322,14 @@ mod tests {
                 judge.judge(PeerId::random(), (in_days(own), TODAY), alone);
                 assert_eq!(verdict_of(&mut judge, own, &[other]).dating, expected);
             }
+        }
+    }
+
+    #[test]
+    fn a_later_clock_dates_removals_unless_it_is_outvoted() {
+        for (own, others, expected) in [(0, &[10][..], 10), (0, &[0, 10], 0), (10, &[0, 0], 0)] {
+            let latest = verdict_of(&mut off_since_yesterday(), own, others).latest;
+            assert_eq!(latest.unwrap().time(TODAY), in_days(expected), "{own} beside {others:?}");
         }
     }
 

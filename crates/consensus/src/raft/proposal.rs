@@ -221,6 +221,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         ranked_candidates,
         is_repair,
         writers_time: None,
+        removal_time: UnixMillis(0),
         rows,
         ..Operation::new(kind)
     };

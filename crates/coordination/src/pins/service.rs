@@ -62,6 +62,9 @@ impl PinService {
         self.roster.may_write().await?;
         let is_repair = operation.is_repair;
         operation.writers_time = self.roster.writers_time().await;
+        if !self.roster.is_raft && operation.kind.pin().is_none() {
+            operation.removal_time = self.roster.removal_time();
+        }
         self.set_lineage(&mut operation).await?;
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind
             && !operation.is_repair

@@ -41,9 +41,15 @@ impl Roster {
         others.fold(verdict.agreed.at(now()), UnixMillis::min)
     }
 
-    /// Returns the time with which this peer dates what it does. A removal that a clock dates too early could not be undone.
+    /// Returns the time with which this peer dates what it does.
     pub(crate) fn dating_time(&self) -> UnixMillis {
         self.substitute_time().unwrap_or_else(now)
+    }
+
+    /// Returns the latest time that may be right. A removal that is dated too early could not be undone.
+    pub(crate) fn removal_time(&self) -> UnixMillis {
+        let latest = self.clocks.lock().latest;
+        self.dating_time().max(latest.map(|clock| clock.time(steady_now())).unwrap_or_default())
     }
 
     /// Returns a better time than that of this peer's clock, if there is one.

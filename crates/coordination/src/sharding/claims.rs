@@ -105,7 +105,7 @@ impl Sharding {
     /// (reference/copies.md#the-last-copy-is-read).
     pub(super) async fn unread(&self, sole: Vec<SoleCopy>, record: &Record) -> Vec<SoleCopy> {
         // A clock that is ahead may have dated the change.
-        let within = now().since(record.changed).max(RECENT_READING);
+        let within = self.roster.dating_time().since(record.changed).max(RECENT_READING);
         self.claims.pin_service.copies.unread(sole, within).await
     }
 

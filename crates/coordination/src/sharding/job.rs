@@ -11,7 +11,7 @@ use cluster_core::{
     ports::{BoxFuture, cluster_api::ApiError},
     shards::{Record, State, Step, read},
 };
-use cluster_runtime::{delay_after, now, round};
+use cluster_runtime::{delay_after, round};
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout};
 use tokio_util::task::JoinMap;
@@ -193,7 +193,7 @@ impl Sharding {
             _ if newest.state != State::Splitting => None,
             Ok(layout) => {
                 let with_layout = Record { layout: Some(*layout), ..newest };
-                Some(with_layout.progressed(State::Complete, self.roster.local, now()))
+                Some(with_layout.progressed(State::Complete, self.roster.local, self.roster.dating_time()))
             }
             Err(error) => Some(ErrorChain(error).to_string())
                 .filter(|problem| *problem != newest.problem)

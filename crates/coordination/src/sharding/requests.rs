@@ -16,7 +16,7 @@ use cluster_core::{
     },
     shards::{Form, Part, Record, State, Wish, read},
 };
-use cluster_runtime::{now, random};
+use cluster_runtime::random;
 use futures_util::{StreamExt, TryStreamExt};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -330,11 +330,14 @@ impl Sharding {
         Pin { cid, mut options, created, .. }: Pin,
     ) -> Result<Record, ApiError> {
         options.shard_size = self.shard_size(&options, &self.measure_rooms().await).await?;
-        let record = Record { root: Some(cid), ..Record::new(id, self.roster.local, options.clone(), now()) };
+        let record = Record {
+            root: Some(cid),
+            ..Record::new(id, self.roster.local, options.clone(), self.roster.dating_time())
+        };
         let record = record.edited(
             Wish { form: Form::Shards, options, first_pinned: created },
             self.roster.local,
-            now(),
+            self.roster.dating_time(),
         );
         self.create(&record).await.map(|()| record)
     }
@@ -347,7 +350,8 @@ impl Sharding {
     ) -> Result<Record, ApiError> {
         let change = |newest: Record| {
             let wish = newest.wish_for(form, options);
-            (newest.intent == current.intent).then(|| newest.edited(wish, self.roster.local, now()))
+            (newest.intent == current.intent)
+                .then(|| newest.edited(wish, self.roster.local, self.roster.dating_time()))
         };
         self.update(current.id, change).await?.ok_or_else(|| rejected(Rejection::PreconditionFailed))
     }
@@ -429,7 +433,7 @@ impl Sharding {
         let states = [State::Removed].into_iter().chain(std::iter::repeat(State::Replaced));
         for (record, state) in records.iter().zip(states) {
             self.update(record.id, |newest| {
-                Some(newest.ended(state, self.roster.local, self.roster.dating_time()))
+                Some(newest.ended(state, self.roster.local, self.roster.removal_time()))
             })
             .await?;
         }

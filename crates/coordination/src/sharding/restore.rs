@@ -29,8 +29,8 @@ impl Sharding {
     /// Makes a new record for the shards of a removed one.
     pub(super) async fn revive(&self, old: &Record) -> Result<Record, ApiError> {
         let mut options = old.options.clone();
-        options.expire_at.take_if(|at| at.millis() <= now());
-        let record = old.revived(random(), options, self.roster.local, now());
+        options.expire_at.take_if(|at| at.millis() <= self.roster.dating_time());
+        let record = old.revived(random(), options, self.roster.local, self.roster.dating_time());
         self.claim_as(&record, old).await.map(|()| record)
     }
 

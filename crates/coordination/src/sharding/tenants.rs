@@ -17,7 +17,7 @@ use cluster_core::{
     },
     shards::{Form, Record, State, Wish},
 };
-use cluster_runtime::{now, random};
+use cluster_runtime::random;
 use std::sync::Arc;
 
 impl PinsWithRoots {
@@ -112,10 +112,13 @@ impl Sharding {
         let mut options = public_options(&pin.options);
         options.replication = self.claims.factors(owner, options.replication);
         options.shard_size = self.shard_size(&options, &self.measure_rooms().await).await?;
-        let draft = Record::new(id, self.roster.local, options.clone(), now());
+        let draft = Record::new(id, self.roster.local, options.clone(), self.roster.dating_time());
         let draft = Record { root: Some(pin.cid), is_derived: true, ..draft };
-        let record =
-            draft.edited(Wish { form: Form::Shards, options, first_pinned: None }, self.roster.local, now());
+        let record = draft.edited(
+            Wish { form: Form::Shards, options, first_pinned: None },
+            self.roster.local,
+            self.roster.dating_time(),
+        );
         self.create(&record).await.map(|()| record)
     }
 

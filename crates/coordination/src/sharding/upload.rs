@@ -25,7 +25,7 @@ use cluster_core::{
     shards::{Form, Layout, Part, PartKind, Record, State, Wish, read},
 };
 use cluster_import::malformed;
-use cluster_runtime::{now, random};
+use cluster_runtime::random;
 use cluster_shards::{Cut, Cutter, Entry, List};
 use cluster_unixfs::Block;
 use std::{ops::RangeInclusive, sync::Arc};
@@ -80,7 +80,10 @@ impl ShardedUpload {
             options = public_options(&options);
         }
         let cutter = Cutter::new(options.shard_size);
-        let record = Record { is_derived, ..Record::new(random(), sharding.roster.local, options, now()) };
+        let record = Record {
+            is_derived,
+            ..Record::new(random(), sharding.roster.local, options, sharding.roster.dating_time())
+        };
         let _in_request = InRequest::new(&sharding, record.id);
         let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
         let upload = Self { builder, cutter, sample, open, interior, _in_request };
@@ -252,8 +255,13 @@ impl ShardedUpload {
         let Builder { sharding, record, .. } = &self.builder;
         let complete = |record: Record| {
             // As of now, so that it is later than a record that was made during the upload.
-            let record = Record { root: Some(root), layout: Some(layout), created: now(), ..record };
-            Some(record.edited(wish, sharding.roster.local, now()))
+            let record = Record {
+                root: Some(root),
+                layout: Some(layout),
+                created: sharding.roster.dating_time(),
+                ..record
+            };
+            Some(record.edited(wish, sharding.roster.local, sharding.roster.dating_time()))
         };
         sharding.update(record.id, complete).await?.ok_or(ApiError::NotPinned)
     }

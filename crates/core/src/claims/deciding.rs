@@ -87,7 +87,9 @@ pub(crate) fn decide(
     let stored = staged_claims(setting.staged, setting.key, None)?;
     let (change, current) = (operation.kind.claim(), setting.before.map(|before| &before.pin));
     let (rules, noted) = (change.map_or(Rules::V1, |change| change.rules), BTreeSet::new());
-    let mut draft = Draft { setting, rules, claims: stored.clone(), noted, own: None, requested: None };
+    let removed_at = setting.now.max(operation.removal_time);
+    let mut draft =
+        Draft { setting, rules, removed_at, claims: stored.clone(), noted, own: None, requested: None };
     draft.adopt_operators_pin();
     let (mut is_synced, row) = (setting.author.is_none(), setting.before.map(|before| &before.row[..]));
     let acted = match change.map(|change| &change.action) {
@@ -98,7 +100,7 @@ pub(crate) fn decide(
         Some(Action::End { owner, request }) => {
             // `tenant restore` brings back what has ended since the removal, which another peer's clock may have dated.
             let removed = staged_row::<Tenants>(setting.staged, owner)?.and_then(|tenant| tenant.removed);
-            draft.end(owner, *request, operation, setting.now.max(removed.unwrap_or_default()))
+            draft.end(owner, *request, operation, removed_at.max(removed.unwrap_or_default()))
         }
         Some(Action::Fail { owner, cause }) => {
             draft.note_end(|claim| claim.owner == *owner && claim.size.is_none(), Some(cause));
@@ -145,6 +147,8 @@ pub(crate) fn decide(
 struct Draft<'a> {
     setting: &'a Setting<'a>,
     rules: Rules,
+    /// The date of the ends that a user asks for.
+    removed_at: UnixMillis,
     claims: Vec<Claim>,
     /// The names of those that no client has changed. They keep their time: see [`merge`](super::merge).
     noted: BTreeSet<String>,
@@ -355,7 +359,7 @@ impl Draft<'_> {
         }
         // The row stays while the pin does. Without it, an older version of the pin would count as the operator's again.
         let own = self.claims.iter_mut().find(|claim| claim.is_operators_pin() && claim.is_live());
-        let had_pin = own.map(|own| own.end = Some(End { at: self.setting.now, failure: None })).is_some();
+        let had_pin = own.map(|own| own.end = Some(End { at: self.removed_at, failure: None })).is_some();
         let holding = self.claims.iter().filter(|claim| holds(claim, self.setting.expiry_time));
         if !had_pin
             && !is_forced
@@ -376,7 +380,7 @@ impl Draft<'_> {
         for claim in
             self.claims.iter_mut().filter(|claim| is_forced && holds(claim, self.setting.expiry_time))
         {
-            claim.end = Some(End { at: self.setting.now, failure: Some(FORCED.to_owned()) });
+            claim.end = Some(End { at: self.removed_at, failure: Some(FORCED.to_owned()) });
         }
         Ok(())
     }

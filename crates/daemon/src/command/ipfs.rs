@@ -24,7 +24,10 @@ pub enum IpfsCommand {
     /// Check such a copy against the hashes of its blocks, and the pins of the peer.
     VerifyBackup(PathBuf),
     /// Let a stopped peer take the present pinset for complete.
-    TrustPinset,
+    TrustPinset {
+        /// Whether the embedded node gives up the pins that the pinset lacks.
+        unpin_others: bool,
+    },
 }
 
 pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) -> Result<(), CommandError> {
@@ -48,8 +51,11 @@ pub(super) fn run(base: &Path, command: IpfsCommand, environment: &Environment) 
         }
         IpfsCommand::VerifyBackup(folder) => verify_backup(base, &folder, environment)
             .map_err(|error| CommandError::Node { doing: "verifying the copy", error }),
-        IpfsCommand::TrustPinset => state::trust_pinset(&prepare(base, environment)?)
-            .map_err(|error| CommandError::Node { doing: "trusting the pinset", error: error.into() }),
+        IpfsCommand::TrustPinset { unpin_others } => {
+            let others = if unpin_others { state::OtherPins::Unpin } else { state::OtherPins::Keep };
+            state::trust_pinset(&prepare(base, environment)?, others)
+                .map_err(|error| CommandError::Node { doing: "trusting the pinset", error: error.into() })
+        }
     }
 }
 

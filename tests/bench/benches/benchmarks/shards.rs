@@ -149,8 +149,9 @@ fn speed(size: u64, table: &mut Table) {
             *space += 100.0
                 * (packs.lines().map(|it| it.parse::<f64>().unwrap()).sum::<f64>() / (2 * size) as f64 - 1.0);
             script(peer, &format!("ctl pin rm {root}")).ok();
-            peer.until("it is collected", || peer.ctl(&["ipfs", "gc"]).map(|_| stored() < size / 500))
-                .unwrap();
+            // The peers do not report garbage, so the collection must come afterwards.
+            peer.until("it is unpinned", || Ok(stored() < size / 500)).unwrap();
+            peer.until("it is collected", || peer.ctl(&["ipfs", "gc"]).map(|_| true)).unwrap();
         }
     }
     for ((form, _), sums) in FORMS.iter().zip(sums) {

@@ -84,6 +84,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
         is_repair: random.random(),
         is_upload: false,
         writers_time: None,
+        removal_time: UnixMillis(0),
         rows: (peers(random, 2).into_iter())
             .map(|peer| {
                 (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })

@@ -70,7 +70,7 @@ impl ClaimService {
             pin.options.replication = self.factors(caller, new_factors.unwrap_or(pin.options.replication));
         }
         pin.is_claimed = false;
-        pin.options.expire_at.take_if(|at| at.millis() <= now());
+        pin.options.expire_at.take_if(|at| at.millis() <= self.roster.dating_time());
         pin.created = pin.inherited_creation();
         // Otherwise the pin that this one once replaced would be kept for it again.
         pin.options.pin_update = None;

@@ -77,7 +77,7 @@ async fn write_removal(
             if is_orphan { Tenant { created: now(), ..Tenant::default() } } else { existing(known, owner)? };
         let is_suspended = was_suspended.unwrap_or(tenant.is_suspended);
         let removed = Tenant {
-            removed: Some(sync_status.roster.dating_time()),
+            removed: Some(sync_status.roster.removal_time()),
             is_removal_final,
             ..with_suspension(&tenant, is_suspended)
         };

@@ -335,7 +335,8 @@ fn unfinished_upload(record: &Record, parts: &[Part], has_worker: bool) -> Optio
     let cause = match record.state {
         State::Uploading | State::Interrupted if record.is_restored_upload => format!(
             "the restored state has {size} of a sharded upload, which may have ended well since: get it back with `cluster-ctl \
-             pin add --shard <CID>`, or add it again. Then free them with `cluster-ctl pin rm {shard}`"
+             pin add --shard <CID>`, or add it again. Then free its later shards with `cluster-service ipfs trust-pinset \
+             --unpin-others`, and these with `cluster-ctl pin rm {shard}`"
         ),
         State::Uploading if has_worker => return None,
         State::Uploading | State::Interrupted => format!(

@@ -86,27 +86,42 @@ fn a_voter_that_boots_with_its_clock_ahead_expires_no_claim() {
     script_of(right, &token, "ctl pin ls | grep bafkqaaa").ok();
 }
 
-#[test]
-#[ignore = "needs faketime"]
-fn what_is_removed_through_a_clock_that_is_behind_can_be_restored() {
-    let mut fleet = Cluster::start("crdt", &[Node, Node, Node], &[]).unwrap();
+/// The first peers get a later clock, so that the last one's is behind without having gone back.
+fn what_is_removed_through_a_clock_that_is_behind_can_be_restored(ahead: usize) {
+    let mut fleet = Cluster::start("crdt", &vec![Node; ahead + 1], &[]).unwrap();
     let [acme, other] = ["acme", "other"].map(|name| tenant(&fleet.members[0], name, ""));
     script_of(&fleet.members[0], &acme, "echo page >page; ctl publish site page").ok();
     let cid = script_of(&fleet.members[0], &other, "echo own | ctl add -Q -").ok();
-    for member in &mut fleet.members[..2] {
+    for member in &mut fleet.members[..ahead] {
         member.peer.shift_clock("+30d");
         member.peer.stop().and_then(|()| member.peer.start()).unwrap();
     }
-    let behind = &fleet.members[2];
-    until_ok(behind, "set +o pipefail; ctl health content | grep 'behind the other writers'");
+    let behind = &fleet.members[ahead];
+    until_ok(behind, "set +o pipefail; ctl health content | grep 'the clock of'");
     until_ok(behind, &format!("CLUSTER_TOKEN={other} ctl pin rm --no-status {cid}"));
     script(behind, "ctl tenant rm --force acme").ok();
 
+    until_ok(&fleet.members[0], "test $(ctl pin ls | wc -l) = 0");
+    let behind = &mut fleet.members[ahead].peer;
+    behind.shift_clock("+30d");
+    behind.stop().and_then(|()| behind.start()).unwrap();
     let right = &fleet.members[0];
-    until_ok(right, "test $(ctl pin ls | wc -l) = 0");
+    until_ok(right, "ctl health content >health; ! grep clock health");
     script_of(right, &other, &format!("ctl pin ls --removed | grep {cid} && ctl pin restore {cid}")).ok();
     script(right, "ctl tenant restore acme && ctl name export --tenant acme site -o key").ok();
     until_ok(right, "test $(ctl pin ls | wc -l) = 2");
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn removals_through_an_outvoted_clock_can_be_undone() {
+    what_is_removed_through_a_clock_that_is_behind_can_be_restored(2);
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn removals_through_one_of_two_clocks_can_be_undone() {
+    what_is_removed_through_a_clock_that_is_behind_can_be_restored(1);
 }
 
 #[test]
@@ -122,6 +137,7 @@ fn a_clock_that_is_ahead_prolongs_no_life_and_refuses_no_edit() {
         let add = format!("echo early{form} | ctl add -Q {form} --replication 1 --expire-in 2160h -");
         let cid = script(ahead, &add).ok();
         script(ahead, &format!("ctl pin edit --no-status --name renamed {cid}")).ok();
+        script(ahead, &format!("ctl pin rm --no-status {cid}; ctl pin restore {cid}")).ok();
         until_expires_in_days(&fleet.members[0], &cid, 90);
     }
 }

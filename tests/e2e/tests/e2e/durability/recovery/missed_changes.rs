@@ -1,6 +1,6 @@
-//! Recoveries of a peer that was off while its pins were changed.
+//! Recoveries of a peer whose state lacks some changes of its pins.
 
-use super::{add_on, until_gone};
+use super::{add_on, offline, until_gone};
 use cluster_e2e::operator::{script, until_ok};
 use cluster_testkit::{cluster::Cluster, peer::Holder::Node};
 
@@ -50,4 +50,25 @@ fn a_recovery_from_a_lost_majority_postpones_expiries_for_all_members() {
 
     let listed = script(&fleet.members[0], &format!("ctl pin ls {cid}")).ok();
     until_ok(&fleet.members[1], &format!("test \"$(ctl pin ls {cid})\" = '{listed}'"));
+}
+
+#[test]
+fn what_is_newer_than_a_backup_stays_until_the_operator_gives_it_up() {
+    let mut fleet = Cluster::start("crdt", &[Node], &[]).unwrap();
+    let kept = add_on(&fleet, 0);
+    until_ok(&fleet.members[0], "ctl backup cluster.age");
+    let add = |form| format!("head -c 1M /dev/urandom | ctl add -Q --wait --replication 1 {form} -");
+    let later = ["", "--shard --shard-size 300KB"].map(|form| script(&fleet.members[0], &add(form)).ok());
+    let peer = &mut fleet.members[0];
+    let said = offline(
+        peer,
+        "rm -r peer/store; service state restore --force cluster.age; service ipfs trust-pinset",
+    );
+    assert!(said.contains("--unpin-others frees them"), "{said}");
+    until_ok(peer, "ctl ipfs gc --local");
+    later.iter().for_each(|cid| _ = peer.stored(cid).unwrap());
+
+    offline(peer, "service ipfs trust-pinset --unpin-others");
+    later.iter().for_each(|cid| until_gone(&fleet, cid));
+    fleet.members[0].stored(&kept).unwrap();
 }
