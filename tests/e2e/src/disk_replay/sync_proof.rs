@@ -7,6 +7,8 @@ use super::{
 };
 use std::collections::BTreeSet;
 
+const AUDIT_FOLDER: &str = "audit";
+
 /// The acknowledged operations of a recording, grouped by the evidence that they were synced in time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SyncProof {
@@ -22,9 +24,10 @@ pub struct SyncProof {
 /// Checks that each acknowledged operation's data was synced to disk before the program responded to the client.
 pub fn prove_syncs(recording: &Recording, operations: &[Operation]) -> SyncProof {
     let mut proof = SyncProof::default();
-    // A file that is never synced is a log, such as the audit log. It may name a value that the store never writes, because
-    // the same batch replaces it.
-    let stores: BTreeSet<Inode> = recording.events().iter().filter_map(synced_file).collect();
+    let mut stores: BTreeSet<Inode> = recording.events().iter().filter_map(synced_file).collect();
+    // The audit log is synced only for removals. It may name a value that the store never writes, because the same batch
+    // replaces it.
+    stores.retain(|file| !recording.path_of(*file).starts_with(AUDIT_FOLDER));
     for operation in operations {
         let Answer::Done(answered) = operation.answer else { continue };
         let window = window(recording.events(), operation.requested, answered);

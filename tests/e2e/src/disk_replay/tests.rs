@@ -376,3 +376,24 @@ fn a_proof_needs_bytes_then_sync_then_answer() {
     other.needles = vec![b"absent".to_vec()];
     assert_eq!(prove_syncs(&recording, &[other]).weak, 1);
 }
+
+#[test]
+fn the_audit_log_neither_proves_nor_refutes_a_sync() {
+    let scene = Scene::new(
+        &[("a", "")],
+        &[
+            r#"1  openat(AT_FDCWD<w>, "/d/a", O_WRONLY) = 3</d/a>"#,
+            r#"1  mkdir("/d/audit", 0700) = 0"#,
+            r#"1  openat(AT_FDCWD<w>, "/d/audit/log", O_WRONLY|O_CREAT, 0600) = 4</d/audit/log>"#,
+            r#"1  write(3</d/a>, "a later value", 13) = 13"#,
+            r"1  fdatasync(3</d/a>) = 0",
+            r#"1  write(4</d/audit/log>, "key7", 4) = 4"#,
+            r#"1  sendto(9<socket:[1]>, "ok", 2, 0, NULL, 0) = 2"#,
+            r"1  fdatasync(4</d/audit/log>) = 0",
+        ],
+    );
+    for answer in [7, 9] {
+        let proof = prove_syncs(&scene.recording(), &[answered(answer)]);
+        assert_eq!(proof, SyncProof { weak: 1, ..SyncProof::default() });
+    }
+}
