@@ -70,7 +70,9 @@ pub use on_disk::OnDisk;
 pub use position::LogPosition;
 pub use proposal::{MAX_PROPOSAL, Proposal, ProposalError};
 pub use readiness::Readiness;
-pub use recovery::{RecoverError, Recovered, latest_members, recover_from_lost_majority, stored_members};
+pub use recovery::{
+    RecoverError, Recovered, apply_recovered_log, latest_members, recover_from_lost_majority, stored_members,
+};
 pub use rows::{AppliedRow, MembershipRow};
 pub use snapshot::{Chunk, ChunkError, ChunkName, Digest, MAX_CHUNK, Place, Section, SnapshotBody, Sum};
 pub use state_machine::{MachineParts, RaftStateMachine, SnapshotBuilder, StateMachineError};

@@ -33,10 +33,12 @@ pub enum Capability {
     GoShards,
     /// Derives pins from the [sharded claims](crate::claims::Claim::is_sharded) of tenants, and with the labels of manifests.
     ShardClaims,
+    /// Reads the [date of a removal](crate::ports::consensus::Operation::removal_time) in Raft's log.
+    RemovalTime,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 15] = [
+const NAMES: [(Capability, &str); 16] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -52,6 +54,7 @@ const NAMES: [(Capability, &str); 15] = [
     (Capability::TenantMerge, "tenant-merge"),
     (Capability::GoShards, "go-shards"),
     (Capability::ShardClaims, "shard-claims"),
+    (Capability::RemovalTime, "removal-time"),
 ];
 
 /// A set of capabilities.

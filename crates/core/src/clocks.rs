@@ -6,7 +6,7 @@
 
 mod agreed_time;
 
-pub use agreed_time::{AgreedTime, expiry_time};
+pub use agreed_time::{AgreedTime, expiry_time, removal_time};
 
 use crate::{PeerId, UnixMillis};
 use std::time::Duration;
@@ -130,7 +130,8 @@ pub struct ClockJudge {
 impl ClockJudge {
     /// Begins with the time that the peer `stored` before it stopped. Nobody can tell it for how long it was off.
     pub fn new(stored: Option<AgreedTime>, steady: UnixMillis) -> Self {
-        let agreed = stored.unwrap_or_default();
+        let mut agreed = stored.unwrap_or_default();
+        agreed.later_clock = UnixMillis(0);
         let resume = |time: UnixMillis| (time.0 > 0).then(|| Clock::new(time, steady));
         let known = resume(agreed.time);
         let passed = resume(agreed.passed);
@@ -186,15 +187,11 @@ impl ClockJudge {
         let others = witnesses.clocks.iter().map(|(_, clock)| *clock);
         let credible = others.filter(|clock| majority.is_none_or(|majority| clock.agrees_with(majority)));
         let latest = credible.map(Clock::at_least).max();
+        let mut agreed = self.agreed_time(steady);
+        agreed.later_clock =
+            latest.filter(|clock| clock.is_ahead_of(own)).map(|clock| clock.time(steady)).unwrap_or_default();
         all.retain(|(_, clock)| !clock.agrees_with(majority.unwrap_or(own)));
-        ClockVerdict {
-            standing,
-            agreed: self.agreed_time(steady),
-            reference: Some(reference),
-            latest,
-            dating,
-            dissenters: all,
-        }
+        ClockVerdict { standing, agreed, reference: Some(reference), latest, dating, dissenters: all }
     }
 
     fn agreed_time(&self, steady: UnixMillis) -> AgreedTime {

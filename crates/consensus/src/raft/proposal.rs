@@ -12,7 +12,11 @@ use std::time::Duration;
 /// Version of both the proposal encoding and the rules for applying a proposal. Members running different releases must
 /// derive the same pinset from the same log, so any rule change needs a new version, and older proposals must still be
 /// applied by the old rules. Version 1 was never released and is not supported.
-const VERSION: u8 = 5;
+const VERSION: u8 = 6;
+
+/// The version of a change of claims by [`Rules::V2`] whose ends have the date of the proposal. 0.6.0 can apply it.
+const CLAIMS_V2: u8 = 5;
+
 /// The version of a proposal with rows of tables, or with a change of claims by [`Rules::V1`]. 0.4.0 can apply it.
 const CLAIMS_V1: u8 = 4;
 
@@ -112,21 +116,26 @@ impl Proposal {
         let Ordered { operation, replication } = &self.ordered;
         let names_peers = matches!(&operation.kind, OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } if !pin.named.is_empty());
         let claim = operation.kind.claim();
-        let start = match operation.is_repair || names_peers {
-            _ if !operation.rows.is_empty() || claim.is_some() => {
-                RowWriter::new(if claim.is_some_and(|claim| claim.rules == Rules::V2) {
-                    VERSION
-                } else {
-                    CLAIMS_V1
-                })
-                .byte(operation.is_repair.into())
-                .bytes(&operation.rows.encode())
-                .bytes(&claim.map(ClaimChange::encode).unwrap_or_default())
-            }
-            true => RowWriter::new(WITHOUT_ROWS).byte(operation.is_repair.into()),
-            false => RowWriter::new(PLAIN),
+        let version = match claim.map(|claim| claim.rules) {
+            Some(Rules::V1) => CLAIMS_V1,
+            _ if operation.removal_time != UnixMillis(0) => VERSION,
+            Some(Rules::V2) => CLAIMS_V2,
+            None if !operation.rows.is_empty() => CLAIMS_V1,
+            None if operation.is_repair || names_peers => WITHOUT_ROWS,
+            None => PLAIN,
         };
-        let mut row = start
+        let mut row = RowWriter::new(version);
+        if version > PLAIN {
+            row = row.byte(operation.is_repair.into());
+        }
+        if version > WITHOUT_ROWS {
+            row = row.bytes(&operation.rows.encode());
+            row = row.bytes(&claim.map(ClaimChange::encode).unwrap_or_default());
+        }
+        if version > CLAIMS_V2 {
+            row = row.int(operation.removal_time.0);
+        }
+        row = row
             .raw(&self.nonce.to_be_bytes())
             .int(self.last_term)
             .int(self.at.0)
@@ -177,6 +186,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
     let is_repair = version > PLAIN && row.byte()? != 0;
     let rows = if version > WITHOUT_ROWS { Rows::decode(row.bytes()?)? } else { Rows::default() };
     let claim = if version > WITHOUT_ROWS { row.bytes()? } else { &[] };
+    let removal_time = UnixMillis(if version > CLAIMS_V2 { row.int()? } else { 0 });
     let nonce = u64::from_be_bytes(row.fixed(8)?.try_into().ok()?);
     let last_term = row.int()?;
     let at = UnixMillis(row.int()?);
@@ -221,7 +231,7 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         ranked_candidates,
         is_repair,
         writers_time: None,
-        removal_time: UnixMillis(0),
+        removal_time,
         rows,
         ..Operation::new(kind)
     };

@@ -1,9 +1,10 @@
 //! Recovery after a majority of the voters is lost for good: one of the remaining peers becomes the only voter.
 
 use super::{
-    NodeId,
+    NodeId, ProposalError, RaftBackend,
+    apply_group::ApplyGroup,
     cluster_id::ClusterId,
-    codec::{self, log_id},
+    codec::{self, log_id, position},
     entry_row,
     log_check::check_log,
     position::LogPosition,
@@ -14,11 +15,15 @@ use super::{
     type_config::{Entry, TypeConfig, Vote, alias},
 };
 use cluster_core::{
-    PeerId,
+    PeerId, UnixMillis,
+    pinset::Writer,
     ports::datastore::{Batch, Datastore, Durability, Snapshot, StoreError, Tree},
 };
 use openraft::{EntryPayload, Membership};
 use std::collections::BTreeSet;
+
+/// So many entries are applied in one batch.
+const APPLIED_AT_ONCE: usize = 256;
 
 /// Why the recovery is not possible.
 #[derive(Debug, thiserror::Error)]
@@ -35,6 +40,9 @@ pub enum RecoverError {
          the snapshot, then stop the peer and try again"
     )]
     Installing,
+    /// An entry of the log cannot be applied.
+    #[error(transparent)]
+    Entry(#[from] ProposalError),
 }
 
 /// The result of a recovery.
@@ -53,8 +61,6 @@ pub struct Recovered {
 struct Found {
     cluster: Option<ClusterId>,
     last: Option<LogPosition>,
-    /// The last entry that is applied or purged.
-    applied: Option<LogPosition>,
     vote: Option<Vote>,
     /// Those of the state, and of each membership in the log.
     members: BTreeSet<PeerId>,
@@ -75,7 +81,7 @@ struct Found {
 /// # Errors
 /// See [`RecoverError`]. The store is then unchanged.
 pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Result<Recovered, RecoverError> {
-    let Found { cluster, last, applied, vote, members, .. } = read_state(&*store.snapshot()?)?;
+    let Found { cluster, last, vote, members, .. } = read_state(&*store.snapshot()?)?;
     if members.is_empty() {
         return Err(RecoverError::NoCluster);
     }
@@ -93,13 +99,40 @@ pub fn recover_from_lost_majority(store: &dyn Datastore, local: PeerId) -> Resul
     batch.put(Tree::RaftState, END, end_row(at.index + 1));
     batch.put(Tree::RaftState, VOTE, codec::write_vote(&Vote { leader_id, committed: false }));
     batch.put(Tree::RaftState, CLUSTER, cluster_row(cluster));
-    // The recovery changes the state without an entry, so peers that join must get a snapshot.
-    if let Some(applied) = applied {
-        batch.put(Tree::RaftState, PURGED, position_row(applied));
-    }
     store.commit(batch, Durability::Flushed)?;
     let left_out = members.into_iter().filter(|peer| *peer != local).collect();
     Ok(Recovered { cluster, left_out, last })
+}
+
+/// Applies the rest of the log after [`recover_from_lost_majority`], which has committed all of it, and purges the log. The
+/// pinset can then be changed without an entry: no entry expects it as it was, and peers that join get a snapshot.
+///
+/// # Errors
+/// The store fails, or an entry cannot be read.
+pub fn apply_recovered_log(mut writer: Writer<RaftBackend>, now: UnixMillis) -> Result<(), RecoverError> {
+    let store = writer.store().clone();
+    let view = store.snapshot()?;
+    let mut applied =
+        read_row(view.get(Tree::RaftState, APPLIED)?, "applied", AppliedRow::decode)?.unwrap_or_default();
+    let mut unapplied = Vec::new();
+    check_log(&*view, |entry| {
+        if Some(position(&entry.log_id)) > applied.last {
+            unapplied.push(entry.clone());
+        }
+    })?;
+    for entries in unapplied.chunks(APPLIED_AT_ONCE) {
+        let inputs;
+        (inputs, _, applied) = ApplyGroup::of(&applied, entries)?.finish();
+        for (input, time) in inputs {
+            writer.stage(input, time);
+        }
+        writer.commit_unsynced(now).map_err(|failed| failed.error)?;
+    }
+    let mut batch = Batch::new();
+    if let Some(last) = applied.last {
+        batch.put(Tree::RaftState, PURGED, position_row(last));
+    }
+    Ok(store.commit(batch, Durability::Flushed)?)
 }
 
 /// Lists the peers that a stopped peer's store names as members, in its state or anywhere in its log. Does blocking disk I/O.
@@ -137,12 +170,5 @@ fn read_state(view: &dyn Snapshot) -> Result<Found, RecoverError> {
     })?;
     let last = log.purged.max(applied.last).max(log.entries.map(|(_, last)| last));
     let vote = log.vote;
-    Ok(Found {
-        cluster: adopted.or(applied.cluster),
-        last,
-        applied: log.purged.max(applied.last),
-        vote,
-        members,
-        latest_members,
-    })
+    Ok(Found { cluster: adopted.or(applied.cluster), last, vote, members, latest_members })
 }

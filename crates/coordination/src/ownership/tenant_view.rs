@@ -168,16 +168,21 @@ impl StatusApi for TenantView {
 
     fn totals(&self) -> Answer<'_, Totals> {
         Box::pin(async move {
-            let (mut pages, mut pins, mut statuses, mut peers) =
-                (self.own.all(), 0, BTreeMap::new(), BTreeMap::new());
+            let mut pages = self.own.all();
+            let mut kinds = vec![(PinKind::Data, 0), (PinKind::Meta, 0)];
+            let mut statuses = BTreeMap::new();
+            let mut peers = BTreeMap::new();
             while let Some(claims) = pages.try_next().await? {
-                pins += claims.iter().filter(|claim| claim.is_live()).count() as u64;
+                for (kind, pins) in &mut kinds {
+                    *pins += claims.iter().filter(|claim| claim.is_live() && claim.pin.kind == *kind).count()
+                        as u64;
+                }
                 for status in self.own.statuses(claims, Scope::Local).await? {
                     status.peers.iter().for_each(|here| *statuses.entry(here.status).or_default() += 1);
                     status.pin.allocations.iter().for_each(|peer| *peers.entry(*peer).or_default() += 1);
                 }
             }
-            let kinds = (pins > 0).then_some((PinKind::Data, pins)).into_iter().collect();
+            kinds.retain(|(_, pins)| *pins > 0);
             Ok(Totals { kinds, statuses: statuses.into_iter().collect(), peers: peers.into_iter().collect() })
         })
     }

@@ -62,7 +62,7 @@ impl PinService {
         self.roster.may_write().await?;
         let is_repair = operation.is_repair;
         operation.writers_time = self.roster.writers_time().await;
-        if !self.roster.is_raft && operation.kind.pin().is_none() {
+        if operation.kind.pin().is_none() && self.roster.all_read_removal_times() {
             operation.removal_time = self.roster.removal_time();
         }
         self.set_lineage(&mut operation).await?;

@@ -24,10 +24,12 @@ impl Sharding {
         if record.layout.is_none() || !claims.iter().any(is_whole) {
             return self.end(record, State::Removed).await;
         }
-        // A tenant may have converted its pin, and the whole copies are made from the shards.
+        // The whole copies may be made from the shards.
         let Some((whole, _)) = self.pinset.pin_of(root).await? else { return Ok(()) };
         let is_recursive = whole.depth != PinDepth::DIRECT;
-        if is_recursive && self.has_every_writer().await && self.can_replace_shards(&whole, record).await {
+        let is_conversion = claims.iter().any(|claim| is_whole(claim) && claim.was_sharded);
+        let is_certain = !is_conversion || self.has_every_writer().await;
+        if is_recursive && is_certain && self.can_replace_shards(&whole, record).await {
             self.end(record, State::Replaced).await?;
         }
         Ok(())

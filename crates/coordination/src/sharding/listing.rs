@@ -127,7 +127,7 @@ impl PinsetApi for WithRoots {
     }
 
     fn search_pins(&self, search: PinSearch, after: Option<Vec<u8>>, limit: usize) -> Answer<'_, FoundPins> {
-        if !self.shows_roots() || search.tenant.is_some() {
+        if !self.shows_roots() {
             return self.0.pinset.search_pins(search, after, limit);
         }
         Box::pin(async move {
@@ -199,7 +199,7 @@ impl StatusApi for WithRoots {
         after: Option<Vec<u8>>,
         limit: usize,
     ) -> Answer<'_, FoundStatuses> {
-        if !self.shows_roots() || search.tenant.is_some() {
+        if !self.shows_roots() {
             return self.0.status.search_statuses(search, filter, scope, after, limit);
         }
         Box::pin(async move {

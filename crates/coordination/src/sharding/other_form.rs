@@ -10,7 +10,7 @@ use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
     ports::{
         cluster_api::ApiError,
-        consensus::{Rejection, SubmitError},
+        consensus::{Etag, Operation, OperationKind, Precondition, Rejection, SubmitError},
     },
     shards::{Form, Record, read},
 };
@@ -57,27 +57,56 @@ impl Sharding {
     }
 
     pub(super) async fn pin_tenants_upload(&self, mut root: UploadedRoot) -> Result<Option<Kept>, ApiError> {
-        if self.claims.asks_for_less(&root) {
-            root.may_miss_a_pin = self.is_out_of_touch().await;
-        }
+        root.may_miss_a_pin = self.is_out_of_touch().await;
         self.claims.pin_upload(&root).await
     }
 
     /// Gives `record` what it would have kept of a pin that has arrived only after the upload. Returns whether there is one.
     pub(super) async fn inherit_from_unseen_pin(&self, record: &Record) -> Result<bool, ApiError> {
-        if self.unseen_pin(record).await?.is_none() {
+        if !self.has_missed_a_pin(record).await? {
             return Ok(false);
         }
         // The pin can arrive before the wish that it comes from, or before its removal.
         let has_synced =
             self.sync_status.catch_up(Changes::All).await.is_ok() && self.tables.sync_public_rows().await;
-        if has_synced && let Some(unseen) = self.unseen_pin(record).await? {
-            self.update_unchanged(record, |newest| newest.inheriting_from(&unseen)).await?;
+        if !has_synced || !self.is_unchanged(record).await? {
+            return Ok(true);
+        }
+        if let Some((whole, etag)) = self.whole_before_upload(record).await? {
+            self.return_to_whole_pin(record, whole, etag).await?;
+        } else if let Some(unseen) = self.unseen_pin(record).await? {
+            self.update_unchanged(record, |newest| newest.inheriting_from(&unseen, newest.form())).await?;
         }
         Ok(true)
     }
 
-    pub(super) async fn unseen_pin(&self, record: &Record) -> Result<Option<Pin>, ApiError> {
+    /// Returns whether a pin has arrived that `record` would weaken, or whose form it would change.
+    pub(super) async fn has_missed_a_pin(&self, record: &Record) -> Result<bool, ApiError> {
+        Ok(self.unseen_pin(record).await?.is_some() || self.whole_before_upload(record).await?.is_some())
+    }
+
+    async fn whole_before_upload(&self, record: &Record) -> Result<Option<(Pin, Etag)>, ApiError> {
+        let own = record.clone();
+        Ok(match self.pinset.view(move |view| read::whole_before_upload(view, &own)).await? {
+            Some((whole, etag)) if self.stays_whole(&whole).await => Some((whole, etag)),
+            _ => None,
+        })
+    }
+
+    /// Strengthens the `whole` pin as the upload would have, and lets the shards of `record` go once that pin has its copies.
+    async fn return_to_whole_pin(&self, record: &Record, whole: Pin, etag: Etag) -> Result<(), ApiError> {
+        let uploaded = record.to_pin().ok_or(ApiError::NotPinned)?;
+        let mut stronger = whole.strengthened_by(&uploaded);
+        if stronger.options != whole.options {
+            stronger.fill_allocations(self.claims.candidates());
+            let edit = Operation::new(OperationKind::Pin(stronger.into()));
+            let edit = Operation { precondition: Precondition::IfMatch(etag), ..edit };
+            self.claims.pin_service.submit(edit).await?;
+        }
+        self.update_unchanged(record, |newest| newest.inheriting_from(&whole, Form::Whole)).await.map(drop)
+    }
+
+    async fn unseen_pin(&self, record: &Record) -> Result<Option<Pin>, ApiError> {
         let own = record.clone();
         self.pinset.view(move |view| read::weakened_unawares(view, &own)).await
     }

@@ -301,6 +301,26 @@ impl Sharding {
         pages.try_filter(|page| std::future::ready(!page.is_empty())).boxed()
     }
 
+    /// A tenant's roots are among its claims, and so a search has found the pins of their root blocks.
+    async fn replace_root_blocks<T: Listed>(
+        self: &Arc<Self>,
+        stored: Vec<T>,
+        query: T::Query,
+    ) -> Result<Vec<T>, ApiError> {
+        let keys = Vec::from_iter(stored.iter().map(|entry| entry.pin().key()));
+        let records = self
+            .pinset
+            .view(move |view| keys.iter().map(|key| read::listed(view, key)).collect::<Result<Vec<_>, _>>());
+        let mut entries = Vec::new();
+        for (entry, record) in stored.into_iter().zip(records.await?) {
+            match record {
+                Some(record) => entries.extend(T::of_root(self, &record, query).await?),
+                None => entries.push(entry),
+            }
+        }
+        Ok(entries)
+    }
+
     /// Reads one page of a search. Its cursor has the position in the pinset, and that of the last root.
     pub(super) async fn page_with_roots<T: Listed>(
         self: &Arc<Self>,
@@ -309,6 +329,10 @@ impl Sharding {
         query: T::Query,
         stored: &ReadPage<'_, T>,
     ) -> Result<Page<T>, ApiError> {
+        if search.tenant.is_some() {
+            let (entries, next) = stored(after, limit).await?;
+            return Ok((self.replace_root_blocks(entries, query).await?, next));
+        }
         let (mut position, last_root) = match after.as_deref().and_then(|after| RowReader::new(after, CURSOR))
         {
             Some(mut cursor) => {

@@ -348,6 +348,9 @@ impl Sharding {
         form: Form,
         options: PinOptions,
     ) -> Result<Record, ApiError> {
+        if options.replication != current.options.replication {
+            Box::pin(self.note_factors_in_versions(current)).await?;
+        }
         let change = |newest: Record| {
             let wish = newest.wish_for(form, options);
             (newest.intent == current.intent)

@@ -169,6 +169,17 @@ impl Sharding {
         Ok(())
     }
 
+    /// Gives the versions that 0.6.0 has stored their [`Claim::shard_factors`], before those of `record` change.
+    pub(super) async fn note_factors_in_versions(&self, record: &Record) -> Result<(), ApiError> {
+        let Some(root) = record.root.as_ref().map(PinKey::from_cid) else { return Ok(()) };
+        let mut versions = self.pinset.claims_on(root, Some(Owner::Operator)).await?;
+        versions.retain(|claim| claim.is_live() && claim.is_sharded_version() && claim.pin.is_everywhere());
+        for version in versions.into_iter().filter(|version| version.shard_factors.is_none()) {
+            self.put_claim(Claim { shard_factors: Some(record.options.replication), ..version }).await?;
+        }
+        Ok(())
+    }
+
     pub(super) async fn release(&self, record: &Record) -> Result<(), ApiError> {
         let own = record.clone();
         let cids =

@@ -37,8 +37,7 @@ impl Sharding {
         let has_wishes = self.tables.sync_public_rows().await;
         let _changing = self.local.changing.lock().await;
         let is_current = self.current(root).await?.is_some_and(|current| current.is_same_version(record));
-        let is_weaker = self.unseen_pin(record).await?.is_some();
-        if has_wishes && is_current && !is_weaker {
+        if has_wishes && is_current && !self.has_missed_a_pin(record).await? {
             self.take_over_whole_pin(record).await?;
         }
         Ok(())

@@ -44,6 +44,8 @@ pub struct Claim {
     /// The factors that a [sharded version](Claim::is_sharded_version) keeps its shards at if its name is on every peer: those
     /// that they had when it began to rely on them. A version of 0.6.0 has none.
     pub shard_factors: Option<ReplicationFactors>,
+    /// Whether it has once depended on shards. With the Merkle-CRDT, an edit that has not seen its conversion would again.
+    pub was_sharded: bool,
 }
 
 /// Fields that follow the encoded pin, where 0.4.0 skips them.
@@ -59,6 +61,8 @@ struct Extension {
     shards_min: Option<i32>,
     #[prost(sint32, optional, tag = "124")]
     shards_max: Option<i32>,
+    #[prost(bool, tag = "125")]
+    was_sharded: bool,
 }
 
 /// How a claim has ended.
@@ -84,6 +88,7 @@ impl Claim {
             has_own_factors: false,
             is_given_up: false,
             shard_factors: None,
+            was_sharded: false,
         }
     }
 
@@ -233,6 +238,7 @@ impl Row for Claim {
             is_given_up: self.is_given_up,
             shards_min: self.shard_factors.map(|factors| factors.min),
             shards_max: self.shard_factors.map(|factors| factors.max),
+            was_sharded: self.was_sharded,
         };
         let row = row.int(self.request).bytes(self.pin.key().as_bytes());
         row.raw(&self.pin.encode()).raw(&extension.encode_to_vec()).finish()
@@ -250,7 +256,7 @@ impl Row for Claim {
             (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
         let rest = row.rest();
         let pin = Pin::decode(&key, rest).ok()?;
-        let Extension { uploaded, has_own_factors, is_given_up, shards_min, shards_max } =
+        let Extension { uploaded, has_own_factors, is_given_up, shards_min, shards_max, was_sharded } =
             Extension::decode(rest).ok()?;
         let shard_factors = shards_min.zip(shards_max).map(|(min, max)| ReplicationFactors { min, max });
         Some(Self {
@@ -264,6 +270,7 @@ impl Row for Claim {
             has_own_factors,
             is_given_up,
             shard_factors,
+            was_sharded,
         })
     }
 }

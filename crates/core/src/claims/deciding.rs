@@ -264,6 +264,8 @@ impl Draft<'_> {
         pin.timestamp = Some(now.seconds());
         pin.created = replaced.map_or(pin.created, |old| old.pin.created);
         claim.size = self.known_size(&claim);
+        claim.was_sharded = self.setting.author.is_some()
+            && replaced.is_some_and(|old| old.was_sharded || old.depends_on_shards());
         if let Admission::Check(quota) = admission {
             self.admit(&claim, replaced.is_none(), quota, used)?;
         }

@@ -63,7 +63,7 @@ pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), St
         (false, Some(_)) => staged.delete(Tree::TableIndex, entry),
         _ => {}
     }
-    crate::shards::tally::on_derived_pin(staged, key, pin.as_ref())
+    crate::shards::tally::on_derived_pin(staged, key)
 }
 
 /// Returns whether the value of an entry of [`PENDING`] names a pin of the operator that is newer than the operator's claim.

@@ -24,17 +24,19 @@ pub struct AgreedTime {
     is_running: bool,
     /// A clock that shows less has gone back. Any clock may lower `time`, to be safe, but only a majority lowers this.
     pub(super) passed: UnixMillis,
+    /// What a credible clock showed that is ahead of this peer's; 0 without one.
+    pub(super) later_clock: UnixMillis,
 }
 
 impl AgreedTime {
     /// Says that this peer's clock was right at `time`.
     pub fn running(time: UnixMillis) -> Self {
-        Self { time, is_running: true, passed: time }
+        Self { time, is_running: true, passed: time, later_clock: UnixMillis(0) }
     }
 
     /// Says that nothing later than `time` is known to have passed.
     pub fn stopped(time: UnixMillis) -> Self {
-        Self { time, is_running: false, passed: time }
+        Self { time, is_running: false, passed: time, later_clock: UnixMillis(0) }
     }
 
     /// Returns the time that has surely passed when this peer's clock shows `now`.
@@ -50,8 +52,11 @@ impl AgreedTime {
 
     /// Returns whether it differs enough from the `stored` time to be worth a write.
     pub fn outdates(self, stored: Self) -> bool {
-        let apart = self.time.0.abs_diff(stored.time.0).max(self.passed.0.abs_diff(stored.passed.0));
-        self.is_running != stored.is_running || Duration::from_millis(apart) >= STORED_EVERY
+        let times =
+            [(self.time, stored.time), (self.passed, stored.passed), (self.later_clock, stored.later_clock)];
+        let is_apart =
+            |(new, old): (UnixMillis, UnixMillis)| new.since(old).max(old.since(new)) >= STORED_EVERY;
+        self.is_running != stored.is_running || times.into_iter().any(is_apart)
     }
 
     /// Reads it; `None` if no peer of this release has run on the store.
@@ -65,6 +70,7 @@ impl AgreedTime {
                 time: UnixMillis(row.int()?),
                 is_running: row.byte()? != 0,
                 passed: UnixMillis(row.int()?),
+                later_clock: UnixMillis(row.int()?),
             })
         };
         Ok(view.get(Tree::Meta, KEY)?.and_then(decode))
@@ -77,7 +83,7 @@ impl AgreedTime {
     pub fn store(self, store: &dyn Datastore) -> Result<(), StoreError> {
         let row = RowWriter::new(VERSION).int(self.time.0).byte(self.is_running.into()).int(self.passed.0);
         let mut batch = Batch::new();
-        batch.put(Tree::Meta, KEY, row.finish());
+        batch.put(Tree::Meta, KEY, row.int(self.later_clock.0).finish());
         store.commit(batch, Durability::Lazy)
     }
 }
@@ -88,4 +94,12 @@ impl AgreedTime {
 /// When the store fails.
 pub fn expiry_time(view: &dyn Snapshot, now: UnixMillis) -> Result<UnixMillis, StoreError> {
     Ok(AgreedTime::read(view)?.map_or(now, |agreed| agreed.at(now)))
+}
+
+/// Returns the latest time that may be right, if this peer's clock shows `now`. A removal that is dated too early could not be undone.
+///
+/// # Errors
+/// When the store fails.
+pub fn removal_time(view: &dyn Snapshot, now: UnixMillis) -> Result<UnixMillis, StoreError> {
+    Ok(AgreedTime::read(view)?.map_or(now, |agreed| now.max(agreed.later_clock)))
 }

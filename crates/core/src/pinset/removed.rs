@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Pin, PinKey, PinKind, UnixMillis,
     claims::{self, index::staged_claims},
-    clocks::expiry_time,
+    clocks::{expiry_time, removal_time},
     ports::datastore::{Cursor, Snapshot, StoreError, Tree},
 };
 
@@ -82,8 +82,9 @@ impl Mutation<'_> {
         if before.pin.kind != PinKind::Data {
             return Ok(());
         }
+        let now = removal_time(self.staged.committed(), self.now)?;
         if !before.pin.is_claimed {
-            put(self.staged, key, before.value(), self.now);
+            put(self.staged, key, before.value(), now);
             return Ok(());
         }
         // A derived pin is kept for its holders, and must not displace what the operator can restore.
@@ -94,7 +95,7 @@ impl Mutation<'_> {
             Some((Pin::decode(key, value).ok().filter(|pin| !pin.is_claimed)?, at))
         });
         let (pin, at) =
-            claimed.map(|claim| (claim.pin, self.now)).or(earlier).unwrap_or((before.pin.clone(), self.now));
+            claimed.map(|claim| (claim.pin, now)).or(earlier).unwrap_or((before.pin.clone(), now));
         put(self.staged, key, &Pin { allocations: before.pin.allocations.clone(), ..pin }.encode(), at);
         Ok(())
     }

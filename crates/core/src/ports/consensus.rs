@@ -117,7 +117,7 @@ pub struct Operation {
     pub is_upload: bool,
     /// The time by the other writers' clocks, which dates the change. Raft takes it only if its own estimate is far off.
     pub writers_time: Option<crate::UnixMillis>,
-    /// The date of the claims that it ends, if that is later. Raft's log does not have this.
+    /// The date of the claims that it ends, if that is later.
     pub removal_time: crate::UnixMillis,
     /// Rows of tables that are written if the operation is applied, in the same change.
     pub rows: Rows,

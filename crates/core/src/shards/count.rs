@@ -22,12 +22,17 @@ pub struct RootCount {
 impl RootCount {
     /// Counts in the whole pinset. It reads no record that is at rest.
     pub fn read(view: &dyn Snapshot) -> Result<Self, StoreError> {
-        let Tally { roots, split_roots, derived_pins, shards, hidden_shards } = Tally::read(view)?;
+        let Tally { roots, split_roots, derived_pins, shards, hidden_shards, whole_roots } =
+            Tally::read(view)?;
         // A follower has the records without their claims. It lists the shards, and no root.
         if split_roots > 0 && shards == 0 {
             return Ok(Self::default());
         }
-        Ok(Self { roots, shards: hidden_shards, whole_forms: derived_pins + plain_whole_forms(view)? })
+        Ok(Self {
+            roots: roots.saturating_sub(whole_roots),
+            shards: hidden_shards,
+            whole_forms: derived_pins.saturating_sub(whole_roots) + plain_whole_forms(view)?,
+        })
     }
 
     /// Returns the number of stored pins that listings leave out.

@@ -10,13 +10,15 @@ use std::collections::BTreeMap;
 /// The author of an edit that a row of 0.6.0 stands for.
 const UNKNOWN_AUTHOR: u64 = 0;
 
-/// How the content of a root is to be kept. The numbers are stored.
+/// How the content of a root is to be kept. The numbers are stored. An [amendment](Intent::amend) may only raise them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Form {
+    /// In shards, unless a whole pin turns up that is older. An upload asks for this if it knows of no pin.
+    AsBefore = 0,
     /// As a whole pin. The shards stay until that has its copies.
-    Whole = 0,
+    Whole = 1,
     /// In shards.
-    Shards = 1,
+    Shards = 2,
 }
 
 /// What one pin or edit has asked for.
@@ -173,7 +175,7 @@ impl Intent {
         }
         for place in 0..row.int()? {
             let id = EditId { author: row.int()?, at: UnixMillis(row.int()?) };
-            let form = *[Form::Whole, Form::Shards].get(usize::from(row.byte()?))?;
+            let form = *[Form::AsBefore, Form::Whole, Form::Shards].get(usize::from(row.byte()?))?;
             let options = if place > 0 { row.bytes()? } else { options };
             intent.edits.insert(id, Wish::decode(form, options)?);
         }

@@ -16,14 +16,17 @@ pub use listing::{
 pub use parts::{claiming, claims_of, former_parts, judged_parts, parts};
 
 use super::{
-    Record, State, Wanted,
+    Form, Record, State, Wanted,
     index::{List, id_in},
 };
 use crate::{
-    Cid, Pin, PinDepth, PinKey, PinOptions, ReplicationFactors, UnixMillis,
+    Cid, Pin, PinDepth, PinKey, PinKind, PinOptions, ReplicationFactors, UnixMillis,
     claims::{self, Claim, Owner, exports::is_imported},
     pinset::removed::KEPT_FOR,
-    ports::datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
+    ports::{
+        consensus::Etag,
+        datastore::{Cursor, MAX_PAGE, Snapshot, StoreError, Tree},
+    },
     tables::{ShardRecords, Table, stored},
 };
 
@@ -91,9 +94,7 @@ pub fn of_operator(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>,
 pub fn shown(view: &dyn Snapshot, root: &PinKey) -> Result<Option<Record>, StoreError> {
     let record = current(view, root)?.filter(|record| record.state != State::Joining);
     let Some(derived) = record.as_ref().filter(|record| record.is_derived) else { return Ok(record) };
-    let is_other_pin =
-        |claim: &Claim| claim.is_live() && !claim.depends_on_shards() && claim.owner != derived.owner();
-    let has_other_pin = claims::read::on(view, root, None)?.iter().any(is_other_pin)
+    let has_other_pin = derived.yields_to(&claims::read::on(view, root, None)?)
         || claims::read::own_pin(view, root, &Owner::Operator)?.is_some();
     Ok(record.filter(|_| !has_other_pin))
 }
@@ -148,6 +149,13 @@ pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<
     older.retain(|other| knew_of_none || other.intent.edited() > record.intent.edited());
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
     Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
+}
+
+/// Reads the operator's whole pin of the root, if it is older than the upload that has made `record` without knowing it.
+pub fn whole_before_upload(view: &dyn Snapshot, record: &Record) -> Result<Option<(Pin, Etag)>, StoreError> {
+    let Some(uploaded) = record.to_pin().filter(|_| record.form() == Form::AsBefore) else { return Ok(None) };
+    let own = claims::read::own_pin(view, &uploaded.key(), &Owner::Operator)?;
+    Ok(own.filter(|(pin, _)| pin.kind == PinKind::Data && pin.created_at() < uploaded.created_at()))
 }
 
 /// Reads the roots whose shards `record` is built from: its earlier version, and the versions before that for as long as they

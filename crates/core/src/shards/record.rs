@@ -3,7 +3,7 @@
 use super::{Form, Intent, Wish, row::VERSION};
 use crate::{
     Cid, PeerId, Pin, PinKind, PinOptions, ReplicationFactors, UnixMillis, UnixSeconds,
-    claims::Owner,
+    claims::{Claim, Owner},
     metric::UnixNanos,
     pinset::RowWriter,
     ports::consensus::Etag,
@@ -157,11 +157,12 @@ impl Record {
         self.amended(|wish| wish.form = Form::Shards)
     }
 
-    /// Returns the version with what it would have kept of the `unseen` pin, had its author known that. It must weaken that pin.
+    /// Returns the version with what it would have kept of the `unseen` pin, had its author known that. It must weaken that pin,
+    /// unless the `form` is a greater one.
     #[must_use]
-    pub fn inheriting_from(&self, unseen: &Pin) -> Self {
+    pub fn inheriting_from(&self, unseen: &Pin, form: Form) -> Self {
         let kept = unseen.strengthened_by(&self.pin_of(unseen.cid));
-        let inherited = self.wish_for(self.last_wish().form, kept.options);
+        let inherited = self.wish_for(form, kept.options);
         self.amended(|wish| *wish = Wish { first_pinned: Some(unseen.created_at()), ..inherited })
     }
 
@@ -178,10 +179,15 @@ impl Record {
         };
         let state = match (form, self.layout) {
             (Form::Whole, _) => State::Joining,
-            (Form::Shards, Some(_)) => State::Complete,
-            (Form::Shards, None) => State::Splitting,
+            (Form::Shards | Form::AsBefore, Some(_)) => State::Complete,
+            (Form::Shards | Form::AsBefore, None) => State::Splitting,
         };
         Self { state, options, first_pinned, ..self }
+    }
+
+    /// Returns the form of the last wish.
+    pub fn form(&self) -> Form {
+        self.last_wish().form
     }
 
     pub(super) fn last_wish(&self) -> Wish {
@@ -243,6 +249,13 @@ impl Record {
     /// Returns whether it keeps its root, or is about to.
     pub fn is_live(&self) -> bool {
         self.root.is_some() && !self.state.has_ended()
+    }
+
+    /// Returns whether listings show the stored pin in its place: it is derived, and somebody has a pin `on_root` that needs no shards.
+    pub(super) fn yields_to(&self, on_root: &[Claim]) -> bool {
+        let is_other_pin =
+            |claim: &Claim| claim.is_live() && !claim.depends_on_shards() && claim.owner != self.owner();
+        self.is_derived && on_root.iter().any(is_other_pin)
     }
 
     /// Returns the entry that listings have for it; `None` during an upload.

@@ -4,7 +4,7 @@
 
 use super::{Part, Record, State, backlog::ids_of, index::List};
 use crate::{
-    Pin, PinKey,
+    PinKey,
     claims::{
         self, Claim,
         index::{Counts, LISTED, list_of, staged_claims},
@@ -20,7 +20,7 @@ const VERSION: u8 = 1;
 /// The counts of the whole store. The mark of a CID is its share of them, so each is 0 or 1 there.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Tally {
-    /// The roots that listings show.
+    /// The roots that have a live record, and are not joining.
     pub(super) roots: u64,
     /// Those of them that have a layout.
     pub(super) split_roots: u64,
@@ -30,6 +30,8 @@ pub(super) struct Tally {
     pub(super) shards: u64,
     /// Those of them that nobody but records wants, so that listings leave them out.
     pub(super) hidden_shards: u64,
+    /// The roots that are listed as their derived pin, because one of their owners keeps them whole.
+    pub(super) whole_roots: u64,
 }
 
 impl Tally {
@@ -46,6 +48,7 @@ impl Tally {
             derived_pins: sum(|tally| tally.derived_pins),
             shards: sum(|tally| tally.shards),
             hidden_shards: sum(|tally| tally.hidden_shards),
+            whole_roots: sum(|tally| tally.whole_roots),
         }
     }
 
@@ -59,6 +62,7 @@ impl Tally {
             derived_pins: next(),
             shards: next(),
             hidden_shards: next(),
+            whole_roots: next(),
         }
     }
 
@@ -66,7 +70,14 @@ impl Tally {
         if self == Self::default() {
             staged.delete(Tree::TableIndex, key);
         } else {
-            let counts = [self.roots, self.split_roots, self.derived_pins, self.shards, self.hidden_shards];
+            let counts = [
+                self.roots,
+                self.split_roots,
+                self.derived_pins,
+                self.shards,
+                self.hidden_shards,
+                self.whole_roots,
+            ];
             staged.put(
                 Tree::TableIndex,
                 key,
@@ -116,15 +127,6 @@ fn total_key() -> Vec<u8> {
     List::Tally.prefix(&[])
 }
 
-fn change_mark(
-    staged: &mut Staged,
-    key: &PinKey,
-    change: impl FnOnce(Tally) -> Tally,
-) -> Result<(), StoreError> {
-    let old = staged_mark(staged, key)?;
-    replace_mark(staged, key, old, change(old))
-}
-
 fn replace_mark(staged: &mut Staged, key: &PinKey, old: Tally, new: Tally) -> Result<(), StoreError> {
     if new != old {
         new.store(staged, List::Tally.prefix(key.as_bytes()));
@@ -151,30 +153,53 @@ pub(crate) fn on_record(
 /// Counts a claim that was just staged or deleted.
 pub(crate) fn on_claim(staged: &mut Staged, claim: &Claim) -> Result<(), StoreError> {
     let key = claim.pin.key();
-    let is_of_record = |claim: &Claim| claim.owner.shard_record().is_some();
     if !is_of_record(claim) && !may_be_shard(key.as_bytes()) {
         return Ok(());
     }
-    let old = staged_mark(staged, &key)?;
-    let was_shard = old.shards > 0;
+    let was_shard = staged_mark(staged, &key)?.shards > 0;
     // Only records make a shard. Many versions can share one, and mostly the changed claim decides.
     let is_as_before = match is_of_record(claim) {
-        true => was_shard && has_part(staged, &staged_claims(staged, &key, Some(&claim.owner))?)?,
+        true => {
+            was_shard
+                && has_part(
+                    staged,
+                    staged_claims(staged, &key, Some(&claim.owner))?.iter().filter(|own| own.is_live()),
+                )?
+        }
         false => !was_shard,
     };
     if is_as_before {
         return Ok(());
     }
-    let claims = staged_claims(staged, &key, None)?;
-    let is_shard = has_part(staged, &claims)?;
-    let is_hidden = is_shard && claims.iter().filter(|claim| claim.is_live()).all(is_of_record);
-    replace_mark(staged, &key, old, Tally { shards: is_shard.into(), hidden_shards: is_hidden.into(), ..old })
+    count_shard(staged, &key)
 }
 
-/// Counts the `pin` that is stored after a change of a derived one.
-pub(crate) fn on_derived_pin(staged: &mut Staged, key: &PinKey, pin: Option<&Pin>) -> Result<(), StoreError> {
-    let is_derived = pin.is_some_and(|pin| pin.is_claimed);
-    change_mark(staged, key, |mark| Tally { derived_pins: (mark.roots > 0 && is_derived).into(), ..mark })
+fn is_of_record(claim: &Claim) -> bool {
+    claim.owner.shard_record().is_some()
+}
+
+fn count_shard(staged: &mut Staged, key: &PinKey) -> Result<(), StoreError> {
+    let claims = staged_claims(staged, key, None)?;
+    let live = || claims.iter().filter(|claim| claim.is_live());
+    // A released shard stays one until its pin goes, which can wait for other writers.
+    let is_released = live().next().is_none() && is_derived(staged, key)?;
+    let is_shard = has_part(staged, claims.iter().filter(|claim| claim.is_live() || is_released))?;
+    let is_hidden = is_shard && live().all(is_of_record);
+    let old = staged_mark(staged, key)?;
+    replace_mark(staged, key, old, Tally { shards: is_shard.into(), hidden_shards: is_hidden.into(), ..old })
+}
+
+fn is_derived(staged: &Staged, key: &PinKey) -> Result<bool, StoreError> {
+    Ok(staged.get(Tree::Pins, key.as_bytes())?.is_some_and(|row| stored_pin::pin(key, &row).is_claimed))
+}
+
+/// Counts a change of a derived pin, or of one of its claims.
+pub(crate) fn on_derived_pin(staged: &mut Staged, key: &PinKey) -> Result<(), StoreError> {
+    let mark = staged_mark(staged, key)?;
+    if mark.shards > 0 && !is_derived(staged, key)? {
+        count_shard(staged, key)?;
+    }
+    if mark.roots > 0 { count_root(staged, key) } else { Ok(()) }
 }
 
 fn count_root(staged: &mut Staged, root: &PinKey) -> Result<(), StoreError> {
@@ -184,14 +209,20 @@ fn count_root(staged: &mut Staged, root: &PinKey) -> Result<(), StoreError> {
     }
     let current = live.into_iter().max_by_key(Record::rank);
     let shown = current.filter(|record| record.state != State::Joining);
-    let is_derived =
-        staged.get(Tree::Pins, root.as_bytes())?.is_some_and(|row| stored_pin::pin(root, &row).is_claimed);
-    change_mark(staged, root, |mark| Tally {
+    let is_derived = is_derived(staged, root)?;
+    let is_whole = match shown.as_ref().filter(|record| record.is_derived && is_derived) {
+        Some(record) => record.yields_to(&staged_claims(staged, root, None)?),
+        None => false,
+    };
+    let old = staged_mark(staged, root)?;
+    let new = Tally {
         roots: shown.is_some().into(),
         split_roots: shown.as_ref().is_some_and(|record| record.layout.is_some()).into(),
         derived_pins: (shown.is_some() && is_derived).into(),
-        ..mark
-    })
+        whole_roots: is_whole.into(),
+        ..old
+    };
+    replace_mark(staged, root, old, new)
 }
 
 /// The claims of a record can arrive before it, or outlast it. Meanwhile they are listed as pins.
@@ -210,9 +241,9 @@ fn count_parts(staged: &mut Staged, record: &Record) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Returns whether a known record keeps a part by one of `claims`.
-fn has_part(staged: &Staged, claims: &[Claim]) -> Result<bool, StoreError> {
-    let on_parts = claims.iter().filter(|claim| claim.is_live() && Part::of(claim).is_some());
+/// Returns whether one of `claims` is that of a known record on a part.
+fn has_part<'a>(staged: &Staged, claims: impl Iterator<Item = &'a Claim>) -> Result<bool, StoreError> {
+    let on_parts = claims.filter(|claim| Part::of(claim).is_some());
     for id in on_parts.filter_map(|claim| claim.owner.shard_record()) {
         if staged_row::<ShardRecords>(staged, &Record::key(id))?.is_some() {
             return Ok(true);

@@ -113,7 +113,7 @@ fn what_is_inherited_from_an_unseen_pin_stands_until_a_user_changes_the_root() {
     let mut unseen = Pin::new(record.root.unwrap());
     unseen.options.name = "a".to_owned();
     unseen.options.replication = ReplicationFactors { min: 2, max: 3 };
-    let heir = Record { changed: UnixMillis(9000), ..record.clone() }.inheriting_from(&unseen);
+    let heir = Record { changed: UnixMillis(9000), ..record.clone() }.inheriting_from(&unseen, Form::Shards);
     assert_eq!(merged(&[&record, &heir]).options, unseen.options);
     assert_ne!(heir.etag(), record.etag());
     assert_eq!(merged(&[&heir, &renamed(&record, "new", 2000)]).options.name, "new");

@@ -11,6 +11,7 @@ use super::{
 };
 use cluster_core::{
     PeerId, UnixMillis,
+    clocks::TOLERANCE,
     pinset::Ordered,
     ports::{
         consensus::{Applied, Operation, Rejection, SubmitError},
@@ -38,7 +39,7 @@ impl RaftNode {
     /// # Errors
     /// [`SubmitError::Unknown`] if the change was proposed but its result did not arrive in time, and
     /// [`SubmitError::Busy`] if no leader accepted it. See [`SubmitError`] for the other errors.
-    pub(crate) async fn submit(self: Arc<Self>, operation: Operation) -> Result<Applied, SubmitError> {
+    pub(crate) async fn submit(self: Arc<Self>, mut operation: Operation) -> Result<Applied, SubmitError> {
         let busy = |cause: &str| SubmitError::Busy { cause: cause.to_owned() };
         let _place = match self.places.clone().try_acquire_owned() {
             Ok(place) => place,
@@ -47,13 +48,15 @@ impl RaftNode {
                 _ => return Err(busy("too many changes are under way: try again later")),
             },
         };
-        let writers_time = operation.writers_time;
-        let ordered = Ordered { operation, replication: self.config.replication };
         let at = self.instance().map_or_else(cluster_runtime::now, |instance| self.proposal_time(&instance));
         // Through Raft itself, a member may hear too few clocks to tell which one is wrong.
-        let is_far =
-            |time: &UnixMillis| time.since(at).max(at.since(*time)) > cluster_core::clocks::TOLERANCE;
-        let at = writers_time.filter(is_far).unwrap_or(at);
+        let is_far = |time: &UnixMillis| time.since(at).max(at.since(*time)) > TOLERANCE;
+        let at = operation.writers_time.filter(is_far).unwrap_or(at);
+        // Mostly the clocks agree, and the entry needs no second date.
+        if operation.removal_time.since(at) <= TOLERANCE {
+            operation.removal_time = UnixMillis(0);
+        }
+        let ordered = Ordered { operation, replication: self.config.replication };
         let mut proposal = Proposal { ordered, at, nonce: 0, last_term: 0 };
         let until = Instant::now() + self.config.submit_wait;
         loop {

@@ -73,6 +73,8 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
         1 => Precondition::IfMatch(Etag(random.random())),
         _ => Precondition::IfAbsent,
     };
+    let has_first_rules = kind.claim().is_some_and(|claim| claim.rules == Rules::V1);
+    let has_removal_time = !has_first_rules && random.random_bool(0.3);
     let operation = Operation {
         kind,
         precondition,
@@ -84,7 +86,7 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
         is_repair: random.random(),
         is_upload: false,
         writers_time: None,
-        removal_time: UnixMillis(0),
+        removal_time: UnixMillis(if has_removal_time { random.random() } else { 0 }),
         rows: (peers(random, 2).into_iter())
             .map(|peer| {
                 (format!("claim/{peer}"), cluster_core::tables::Version { val: vec![1], marker: (7, peer) })

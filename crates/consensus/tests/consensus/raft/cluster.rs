@@ -48,7 +48,7 @@ impl Member {
         Self { peer, store: MemoryStore::new(), fault: Fault::default(), running: None }
     }
 
-    async fn start(&mut self, wires: &Wires, log_kept: u64, submit_wait: Duration) {
+    pub(crate) fn open_writer(&self) -> Writer<RaftBackend> {
         let store: Arc<dyn Datastore> =
             Arc::new(Faulty { inner: self.store.clone(), fault: self.fault.clone() });
         let config = WriterConfig {
@@ -57,7 +57,12 @@ impl Member {
             lanes: LaneRule { max_age: Duration::from_secs(86_400), max_retries: 5 },
             applied_on: AppliedOn::Quorum,
         };
-        let writer = Writer::open(store.clone(), RaftBackend::default(), config).unwrap();
+        Writer::open(store, RaftBackend::default(), config).unwrap()
+    }
+
+    async fn start(&mut self, wires: &Wires, log_kept: u64, submit_wait: Duration) {
+        let writer = self.open_writer();
+        let store = writer.store().clone();
         let (pinset, writer) = start_pinset(writer, Arc::new(())).unwrap();
         let config = RaftConfig {
             local: self.peer,

@@ -5,10 +5,12 @@ use super::{
     failing::{add, pin},
 };
 use crate::simulate;
-use cluster_consensus::raft::{RecoverError, recover_from_lost_majority};
+use cluster_consensus::raft::{RecoverError, apply_recovered_log, recover_from_lost_majority};
 use cluster_core::{
     PeerId,
+    pinset::read,
     ports::consensus::{BarrierError, MembershipError, RaftState, SubmitError},
+    ports::datastore::Datastore,
 };
 use cluster_datastore::MemoryStore;
 use std::time::Duration;
@@ -40,6 +42,13 @@ fn one_member_goes_on_after_the_others_are_lost() {
         let recovered = recover_from_lost_majority(&cluster.members[left].store, local).unwrap();
         assert_eq!(recovered.left_out.len(), 2);
         assert!(recovered.last.unwrap().index >= 30);
+        let count_applied = |cluster: &Cluster| {
+            let view = cluster.members[left].store.snapshot().unwrap();
+            (0..30).filter(|number| read::pin(&*view, &pin(*number).key()).unwrap().is_some()).count()
+        };
+        assert!(count_applied(&cluster) < 30, "the power cut has left nothing to apply");
+        apply_recovered_log(cluster.members[left].open_writer(), cluster_runtime::now()).unwrap();
+        assert_eq!(count_applied(&cluster), 30);
         // The recovery itself survives a power cut.
         cluster.members[left].store = cluster.members[left].store.power_cut();
         cluster.start_member(left).await;

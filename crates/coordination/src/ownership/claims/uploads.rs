@@ -144,13 +144,6 @@ impl ClaimService {
         Ok(kept)
     }
 
-    /// Returns whether `root` asks for less than its tenant may have, so that it could weaken a pin.
-    pub(crate) fn asks_for_less(&self, root: &UploadedRoot) -> bool {
-        let owner = root.by.owner();
-        let most = self.factors(&owner, Default::default());
-        root.asked.options.expire_at.is_some() || self.factors(&owner, root.asked.options.replication) != most
-    }
-
     /// Returns what the owner's pin `before`, in either form, becomes by an upload of its content.
     pub(crate) fn after_upload(&self, before: &Pin, root: &UploadedRoot) -> Result<(Pin, Kept), ApiError> {
         let owner = root.by.owner();

@@ -46,6 +46,7 @@ impl<B: Backend> Writer<B> {
     ///
     /// If the store fails partway, the whole batch fails and the writer must be reloaded.
     pub fn stage(&mut self, input: Input<B::Input>, now: UnixMillis) -> Ticket {
+        self.renew_snapshot();
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         let outcome = match input {
@@ -99,6 +100,19 @@ impl<B: Backend> Writer<B> {
         };
         self.outcomes.push((ticket, outcome));
         ticket
+    }
+
+    /// Lets a new batch see the [agreed time](crate::clocks::AgreedTime), which is stored without the writer. The last commit may
+    /// be hours ago.
+    fn renew_snapshot(&mut self) {
+        // If the store fails, the commit reports that.
+        if self.outcomes.is_empty()
+            && self.staged.is_empty()
+            && !self.is_stale()
+            && let Ok(newest) = self.store.snapshot()
+        {
+            self.staged.rebase(newest);
+        }
     }
 
     /// Converts an operation's result into an `Outcome`.

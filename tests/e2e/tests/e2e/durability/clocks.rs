@@ -87,17 +87,22 @@ fn a_voter_that_boots_with_its_clock_ahead_expires_no_claim() {
 }
 
 /// The first peers get a later clock, so that the last one's is behind without having gone back.
-fn what_is_removed_through_a_clock_that_is_behind_can_be_restored(ahead: usize) {
-    let mut fleet = Cluster::start("crdt", &vec![Node; ahead + 1], &[]).unwrap();
+fn what_is_removed_through_a_clock_that_is_behind_can_be_restored(consensus: &'static str, ahead: usize) {
+    let mut fleet = Cluster::start(consensus, &vec![Node; ahead + 1], &[]).unwrap();
     let [acme, other] = ["acme", "other"].map(|name| tenant(&fleet.members[0], name, ""));
     script_of(&fleet.members[0], &acme, "echo page >page; ctl publish site page").ok();
     let cid = script_of(&fleet.members[0], &other, "echo own | ctl add -Q -").ok();
+    let plain = script(&fleet.members[0], "echo plain | ctl add -Q -").ok();
     for member in &mut fleet.members[..ahead] {
         member.peer.shift_clock("+30d");
         member.peer.stop().and_then(|()| member.peer.start()).unwrap();
     }
     let behind = &fleet.members[ahead];
-    until_ok(behind, "set +o pipefail; ctl health content | grep 'the clock of'");
+    // Until it has heard both new clocks, it takes the first of them for the wrong one.
+    let verdict = if ahead == 1 { "ahead of that of" } else { "behind the other writers" };
+    until_ok(behind, &format!("set +o pipefail; ctl health content | grep '{verdict}'"));
+    until_ok(&fleet.members[0], "set +o pipefail; ctl health content | grep 'the clock of.* behind'");
+    until_ok(behind, &format!("ctl pin rm --no-status {plain}"));
     until_ok(behind, &format!("CLUSTER_TOKEN={other} ctl pin rm --no-status {cid}"));
     script(behind, "ctl tenant rm --force acme").ok();
 
@@ -109,19 +114,26 @@ fn what_is_removed_through_a_clock_that_is_behind_can_be_restored(ahead: usize) 
     until_ok(right, "ctl health content >health; ! grep clock health");
     script_of(right, &other, &format!("ctl pin ls --removed | grep {cid} && ctl pin restore {cid}")).ok();
     script(right, "ctl tenant restore acme && ctl name export --tenant acme site -o key").ok();
-    until_ok(right, "test $(ctl pin ls | wc -l) = 2");
+    until_ok(&fleet.members[ahead], &format!("ctl pin restore {plain}"));
+    until_ok(right, "test $(ctl pin ls | wc -l) = 3");
 }
 
 #[test]
 #[ignore = "needs faketime"]
 fn removals_through_an_outvoted_clock_can_be_undone() {
-    what_is_removed_through_a_clock_that_is_behind_can_be_restored(2);
+    what_is_removed_through_a_clock_that_is_behind_can_be_restored("crdt", 2);
 }
 
 #[test]
 #[ignore = "needs faketime"]
 fn removals_through_one_of_two_clocks_can_be_undone() {
-    what_is_removed_through_a_clock_that_is_behind_can_be_restored(1);
+    what_is_removed_through_a_clock_that_is_behind_can_be_restored("crdt", 1);
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn removals_through_one_of_two_clocks_can_be_undone_with_raft() {
+    what_is_removed_through_a_clock_that_is_behind_can_be_restored("raft", 1);
 }
 
 #[test]

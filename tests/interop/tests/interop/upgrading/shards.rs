@@ -197,3 +197,18 @@ fn sharded_roots_work_while_the_merkle_crdt_is_upgraded_from_0_6() {
 fn sharded_roots_work_while_raft_is_upgraded_from_0_6() {
     upgrade_with_sharded_roots("raft");
 }
+
+#[test]
+#[ignore = "needs release-0.6"]
+fn a_version_of_0_6_on_every_peer_keeps_its_copies_when_its_root_gets_fewer() {
+    let cluster = Cluster::new(&[]).unwrap().program(Program::Release("CLUSTER_0_6_BIN"));
+    let mut peers = cluster.with_peers(&[Node; 2], &[]).unwrap().members;
+    script(&peers[0], "head -c 1MB /dev/urandom >film").ok();
+    until_ok(&peers[0], &format!("ctl add -Q {SHARDED} {COPIES} --wait film >root"));
+    script(&peers[0], "ctl publish mirror /ipfs/$(cat root)").ok();
+    for peer in &mut peers {
+        switch(peer, &Programs::build().unwrap().service);
+    }
+    until_ok(&peers[0], "ctl pin edit --no-status --replication 1 $(cat root)");
+    script(&peers[0], "ctl pin ls | grep -F 'META-PIN | Repl. Factor: 2--2 '").ok();
+}

@@ -155,3 +155,32 @@ fn a_removed_root_counts_no_more_beside_a_whole_pin_while_a_writer_is_off() {
     archive.until(&format!("CLUSTER_TOKEN={token} ctl pin rm --no-status $ROOT"));
     archive.until("ctl health content >health; grep -x 'pins: 1' health");
 }
+
+#[test]
+fn the_shards_of_a_removed_root_go_beside_a_whole_pin_while_a_writer_is_off() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &WATCHFUL);
+    let token = tenant(archive.peer(), "acme", "--replication 1");
+    archive.until("ctl health content");
+    archive.cluster.members[1].peer.stop().unwrap();
+    archive.until("test $(ctl health metrics freespace | wc -l) = 1");
+    archive.root = script_of(archive.peer(), &token, ADD).ok();
+    archive.run("ctl pin ls --tenant acme | grep META-PIN");
+    script_of(archive.peer(), &token, "ctl totals | grep meta-pin").ok();
+
+    archive.run("ctl publish --replication 1 site /ipfs/$ROOT");
+    archive.until("ctl pin ls | grep '| PIN |'; ctl totals >totals; ! grep meta-pin totals");
+    archive.until(&format!("CLUSTER_TOKEN={token} ctl pin rm --no-status $ROOT"));
+    archive.until("test $(service state export | wc -l) = 1");
+    archive.assert_readable();
+}
+
+#[test]
+fn the_shards_of_a_removed_root_are_no_pins_while_they_wait_for_a_writer() {
+    let mut archive = root_and_file(&WATCHFUL);
+    archive.cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
+    archive.cluster.members[0].peer.start().unwrap();
+    archive.until("ctl pin rm --no-status $ROOT");
+    for _ in 0..20 {
+        archive.run("test $(ctl pin ls | wc -l) = 1; ctl totals | grep -x 'pins: 1'; sleep 0.1");
+    }
+}

@@ -111,9 +111,25 @@ fn a_sharded_upload_to_a_peer_that_is_behind_weakens_neither_form() {
         until_ok(second, &format!("echo {text} | {SCRATCH} --shard -"));
     }
     first.peer.start().unwrap();
-    for root in roots {
-        until_ok(second, &format!("ctl pin ls {root} | grep 'archive.*Exp: ∞'"));
-        until_ok(first, &format!("ctl pin ls {root} | grep 'archive.*Exp: ∞'"));
+    for (root, kind) in roots.iter().zip(["PIN", "META-PIN"]) {
+        until_ok(second, &format!("ctl pin ls {root} | grep 'archive | {kind} .*Exp: ∞'"));
+        until_ok(first, &format!("ctl pin ls {root} | grep 'archive | {kind} .*Exp: ∞'"));
+    }
+}
+
+#[test]
+fn a_sharded_upload_to_a_peer_that_is_behind_strengthens_a_whole_pin_and_leaves_no_shards() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let [first, second] = &mut archive.cluster.members[..] else { unreachable!() };
+    second.peer.stop().unwrap();
+    let root = script(first, "echo survey | ctl add -Q --name archive --replication 1 --expire-in 1h -").ok();
+    first.peer.stop().unwrap();
+    second.peer.start().unwrap();
+    until_ok(second, "echo survey | ctl add -Q --shard --rmin 1 --rmax 2 -");
+    first.peer.start().unwrap();
+    for member in [&*first, &*second] {
+        until_ok(member, &format!("ctl pin ls {root} | grep 'archive | PIN .* 1--2 .*Exp: ∞'"));
+        until_ok(member, "test $(service state export | wc -l) = 1; ctl health content");
     }
 }
 
