@@ -3,17 +3,17 @@
 use crate::platform;
 use crate::{failure::Failure, hidden_text::HiddenText};
 use cluster_client::api_types::core::text;
+use cluster_runtime::{EditedFile, NewFile, PRIVATE, keep_folder_private, make_private_folder, toml_text};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
     env,
     fmt::Display,
-    fs::{self, File},
-    io::{self, Write},
+    io,
     ops::Not,
     path::{Path, PathBuf},
 };
-use tempfile::NamedTempFile;
+use toml::{Table, Value};
 
 /// The context that always exists, and has the default host.
 pub(crate) const DEFAULT: &str = "default";
@@ -57,38 +57,28 @@ impl Contexts {
         let Some(path) = path().filter(|path| path.symlink_metadata().is_ok()) else {
             return Ok(Self::default());
         };
-        let failed = |problem: &dyn Display| {
-            Failure::client("reading contexts", format!("{}: {problem}", path.display()))
-        };
-        let bytes = fs::read(&path).map_err(|error| failed(&error))?;
-        let text = text::decode(&bytes).map_err(|error| failed(&error))?;
-        // The parser's message quotes the line, which may have a password.
-        toml::from_str(&text).map_err(|error| {
-            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            failed(&format!("line {} is not valid, or has an unknown key", before.matches('\n').count() + 1))
-        })
+        Ok(read(&path)?.1)
     }
 
-    /// Applies `change` to the file, under a lock.
-    pub(crate) fn update(change: impl FnOnce(&mut Self) -> Result<(), Failure>) -> Result<(), Failure> {
+    /// Applies `change` to the file. No copy is kept, because a removed password is to be gone.
+    pub(crate) fn update(change: impl Fn(&mut Self) -> Result<(), Failure>) -> Result<(), Failure> {
         let path = path().ok_or_else(|| {
             Failure::client("storing contexts", format!("set {} or XDG_CONFIG_HOME", platform::HOME_VARIABLE))
         })?;
-        let failed =
-            |error: io::Error| Failure::client("storing contexts", format!("{}: {error}", path.display()));
-        let _lock = lock(&path).map_err(failed)?;
-        let mut contexts = Self::load()?;
+        let failed = |problem: &dyn Display| {
+            Failure::client("storing contexts", format!("{}: {problem}", path.display()))
+        };
+        // A change that is refused makes no file.
+        if !path.exists() {
+            change(&mut Self::default())?;
+        }
+        let file = create(&path).and_then(|()| EditedFile::lock(&path)).map_err(|error| failed(&error))?;
+        let (text, mut contexts) = read(&path)?;
+        let old = Table::try_from(&contexts).map_err(|error| failed(&error))?;
         change(&mut contexts)?;
-        contexts.save(&path).map_err(failed)
-    }
-
-    fn save(&self, path: &Path) -> io::Result<()> {
-        // A temporary file has mode 0600 from the start.
-        let mut file = NamedTempFile::new_in(folder_of(path))?;
-        file.write_all(toml::to_string(self).map_err(io::Error::other)?.as_bytes())?;
-        file.as_file().sync_all()?;
-        file.persist(path)?;
-        Ok(())
+        let new = Table::try_from(&contexts).map_err(|error| failed(&error))?;
+        let text = edited(text, &[], &old, &new).ok_or_else(|| failed(&"it cannot be edited"))?;
+        file.write(text.as_bytes()).map_err(|error| failed(&error))
     }
 
     pub(crate) fn current(&self) -> &str {
@@ -115,13 +105,46 @@ fn path() -> Option<PathBuf> {
     Some(named.or_else(usual)?.join("cluster-ctl").join("contexts.toml"))
 }
 
-fn folder_of(path: &Path) -> &Path {
-    path.parent().unwrap_or(path)
+/// Returns the text of the file, and what it says.
+fn read(path: &Path) -> Result<(String, Contexts), Failure> {
+    let failed =
+        |problem: &dyn Display| Failure::client("reading contexts", format!("{}: {problem}", path.display()));
+    let text = text::read(path).map_err(|error| failed(&error))?;
+    // The parser's message quotes the line, which may have a password.
+    let contexts = toml::from_str(&text).map_err(|error| {
+        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+        failed(&format!("line {} is not valid, or has an unknown key", before.matches('\n').count() + 1))
+    })?;
+    Ok((text, contexts))
 }
 
-fn lock(path: &Path) -> io::Result<File> {
-    fs::create_dir_all(folder_of(path))?;
-    let file = File::create(path.with_extension("lock"))?;
-    file.lock()?;
-    Ok(file)
+/// Makes an empty file, unless there is one.
+fn create(path: &Path) -> io::Result<()> {
+    let folder = path.parent().unwrap_or(path);
+    make_private_folder(folder)?;
+    keep_folder_private(folder);
+    if path.exists() {
+        return Ok(());
+    }
+    match NewFile::beside(path, PRIVATE)?.create() {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        created => created,
+    }
+}
+
+/// Changes the keys of `text` in which the table at `path` differs from `old` to `new`.
+fn edited(mut text: String, path: &[&str], old: &Table, new: &Table) -> Option<String> {
+    let empty = Table::new();
+    let added = new.keys().filter(|key| !old.contains_key(*key));
+    for key in old.keys().chain(added) {
+        let path = [path, &[key.as_str()]].concat();
+        let old_table = old.get(key).and_then(Value::as_table);
+        text = match new.get(key) {
+            same if same == old.get(key) => text,
+            Some(Value::Table(table)) => edited(text, &path, old_table.unwrap_or(&empty), table)?,
+            Some(value) => toml_text::set(&text, &path, &value.to_string())?,
+            None => toml_text::remove(&edited(text, &path, old_table.unwrap_or(&empty), &empty)?, &path)?,
+        };
+    }
+    Some(text)
 }

@@ -146,7 +146,7 @@ async fn libp2p_connector(
             let reading =
                 |error: &dyn std::fmt::Display| failed(format!("reading {}: {error}", path.display()));
             let bytes = std::fs::read(path).map_err(|error| reading(&error))?;
-            HiddenText::from(text::decode(&bytes).map_err(|error| reading(&error))?.into_owned())
+            HiddenText::from(text::decode(&bytes).map_err(|error| reading(&error))?)
         }
         None => global.secret.clone(),
     };

@@ -42,6 +42,14 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} pins have fewer copies than their minimum: cluster-ctl health content"}
 
+      - alert: ClusterContentHasNoCopy
+        # A new pin that is being fetched does not count. A peer of 0.6.0 does not say how many these are.
+        expr: >-
+          max by (job)
+          ((ipfscluster_content_pins_no_copy - ipfscluster_content_pins_arriving) or ipfscluster_content_pins_no_copy) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} pins have no living copy: cluster-ctl pin ls --health no-copy"}
+
       - alert: ClusterPinErrors
         expr: ipfscluster_pins_pin_error > 0
         for: 1h

@@ -81,7 +81,7 @@ pub(super) async fn context(
                     .note(&"credentials from flags and variables are not stored: use --user or --with-token");
             }
             Contexts::update(|contexts| {
-                contexts.stored.insert(name.clone(), context);
+                contexts.stored.insert(name.clone(), context.clone());
                 Ok(())
             })?;
             output.note(&format!(
@@ -152,7 +152,7 @@ fn read_secret(what: &str) -> Result<HiddenText, Failure> {
     } else {
         let mut bytes = Vec::new();
         io::stdin().read_to_end(&mut bytes).map_err(|error| failed(&error))?;
-        text::decode(&bytes).map_err(|error| failed(&error))?.into_owned()
+        text::decode(&bytes).map_err(|error| failed(&error))?
     };
     match typed.trim_end_matches(['\r', '\n']) {
         "" => Err(failed(&"it is empty")),

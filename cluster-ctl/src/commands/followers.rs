@@ -46,11 +46,9 @@ pub(crate) enum FollowersCommand {
 const DISCLOSED: &str = "Whoever has it can read all content and every pin's name and metadata, also those of tenants, and \
                          sees the addresses of the peers. They get no tokens or keys, and can change nothing.";
 
-const QUESTION: [&str; 4] = [
-    "This publishes the cluster secret and the addresses of the peers. Whoever has them can read all content, and every pin's \
+const QUESTION: [&str; 3] = [
+    "This publishes a new cluster secret and the addresses of the peers. Whoever has them can read all content, and every pin's \
      name and metadata, also those of tenants.",
-    "The secret also decrypts the backups that were made so far without another key. To keep those private, first run `secret \
-     rotate` and `secret retire`.",
     "From then on, only the present peers and invited ones are trusted. That cannot be undone.",
     "Open the cluster? [y/N]",
 ];

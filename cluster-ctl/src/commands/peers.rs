@@ -282,7 +282,6 @@ const SILENCE: Duration = Duration::from_secs(30);
 
 async fn drain(session: &mut Session, peer: &PeerId, wait: bool) -> Result<(), Failure> {
     session.client.drain(peer).await?;
-    warn_if_relay(session, peer).await;
     let (mut waiting, mut answered) = (Waiting::new(), None);
     loop {
         let drain = waiting.poll(async || session.client.drain_progress(peer).await).await?;
@@ -299,17 +298,6 @@ async fn drain(session: &mut Session, peer: &PeerId, wait: bool) -> Result<(), F
             return Err(Failure::NotKnown);
         }
         waiting.show_and_pause(session, left_to_drain(&drain), &drain.problems).await;
-    }
-}
-
-/// The verdict of a drain is about content. Whether the others have a second path shows only once the relay is off.
-async fn warn_if_relay(session: &Session, peer: &PeerId) {
-    let links = session.client.network_health().await.map(|health| health.links).unwrap_or_default();
-    if links.iter().any(|link| link.relay == Some(peer.into())) {
-        eprint_line(
-            &"warning: this peer relays between others (see `cluster-ctl health network`). Once it is off, they need another \
-             trusted peer that both can reach",
-        );
     }
 }
 

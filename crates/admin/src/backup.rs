@@ -32,6 +32,7 @@ pub(crate) fn run(prepared: &Prepared, folder: &Path) -> Result<(), StateError> 
     if fs::read_dir(folder).map_err(failed)?.next().is_some() {
         return Err(BackupError::NotEmpty { path: folder.to_owned() }.into());
     }
+    cluster_runtime::keep_folder_private(folder);
     let path = folder.join(ROWS);
     let (rows, file) = write_rows(&*opened.store, &path).inspect_err(|_| {
         // Best-effort cleanup: without a manifest, a leftover file cannot be mistaken for a backup.

@@ -13,7 +13,7 @@ use crate::{
     opened::{OpenedState, set_up},
     progress::Progress,
 };
-use cluster_config::{Config, ConsensusKind, Environment, Prepared};
+use cluster_config::{Config, ConsensusKind, Environment, KeyringFile, Prepared};
 use cluster_core::pinset::store_origin::{self, StoreOrigin};
 use cluster_core::{
     backup,
@@ -93,14 +93,17 @@ pub(crate) fn rebuild(
 /// Raft has no followers: whoever has the secret can join, and is then trusted.
 pub(crate) fn trust_all_members(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
     let view = store.snapshot()?;
-    if stored::small_tables(&*view)?.has::<OnlyListedTrusted>(&()) {
+    let rows = stored::small_tables(&*view)?;
+    if KeyringFile::of(&prepared.base)
+        .current(&prepared.config)?
+        .is_some_and(|secret| rows.publishes(&secret))
+    {
+        return Err(StateError::PublicSecret);
+    }
+    if rows.has::<OnlyListedTrusted>(&()) {
         let writes = vec![Write::delete::<OnlyListedTrusted>(&())];
         Change::from(stored::stamp(&*view, writes, prepared.identity.id(), cluster_runtime::now())?)
             .store(store)?;
-        eprintln!(
-            "this cluster has had followers. With Raft, whoever has the cluster secret can change the pinset: give the \
-             members a new cluster.secret, unless `cluster-ctl followers close` has replaced the published one"
-        );
     }
     Ok(())
 }

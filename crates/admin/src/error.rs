@@ -38,6 +38,12 @@ pub enum StateError {
         /// What is wrong with the file.
         detail: String,
     },
+    /// Raft would trust the followers.
+    #[error(
+        "followers have been given the cluster secret, and with Raft, whoever has it can change the pinset and export the \
+         keys. Start the peer with the Merkle-CRDT, and run `cluster-ctl followers close` first"
+    )]
+    PublicSecret,
     /// A Raft member's store was replaced by an earlier copy of itself.
     #[error(
         "cannot start this Raft member: the store at {} is an old copy, so its vote could elect a leader that lacks \

@@ -72,7 +72,12 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
         _ = old.close();
     }
     match config.consensus.kind() {
-        ConsensusKind::Crdt => trust_itself(prepared, &*store)?,
+        ConsensusKind::Crdt => {
+            let writers =
+                manifest.other_peers.iter().chain([&manifest.peer]).filter_map(|peer| peer.parse().ok());
+            kept_trust::restrict_if_opened_since(prepared, &*store, writers)?;
+            trust_itself(prepared, &*store)?;
+        }
         ConsensusKind::Raft => trust_all_members(prepared, &*store)?,
     }
     kept_trust::warn_if_unknown(prepared, &*store)?;

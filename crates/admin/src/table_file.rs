@@ -8,7 +8,7 @@ use cluster_core::{
 use cluster_runtime::{PRIVATE, READABLE};
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
-use std::{fs, io, path::Path};
+use std::{io, path::Path};
 
 #[derive(Serialize, Deserialize)]
 struct Line {
@@ -49,10 +49,8 @@ pub(crate) fn read(file: &Path) -> Result<Rows, StateError> {
             Version { val: BASE64.decode(value.as_bytes()).ok()?, marker: (time, author.parse().ok()?) };
         Spec::of(&name).map(|_| (name, version))
     };
-    let text = fs::read_to_string(file).map_err(failed)?;
-    let lines = (1_u64..)
-        .zip(text.trim_start_matches('\u{feff}').lines())
-        .filter(|(_, line)| !line.trim().is_empty());
+    let text = cluster_core::text::read(file).map_err(failed)?;
+    let lines = (1_u64..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
     let unreadable = |number| {
         failed(io::Error::other(format!("line {number} is no row of a table that this release knows")))
     };

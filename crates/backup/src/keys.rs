@@ -155,5 +155,5 @@ pub fn read_recipients(file: &Path) -> Result<Vec<Recipient>, KeyError> {
 pub(crate) fn read_secret(file: &Path) -> Result<Zeroizing<String>, KeyError> {
     let failed = |error| KeyError::File(file.to_owned(), error);
     let bytes = Zeroizing::new(fs::read(file).map_err(failed)?);
-    Ok(text::decode(&bytes).map_err(|error| failed(io::Error::other(error.to_string())))?.into_owned().into())
+    Ok(text::decode(&bytes).map_err(|error| failed(io::Error::other(error.to_string())))?.into())
 }

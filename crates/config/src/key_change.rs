@@ -5,7 +5,7 @@ use crate::{
     format::ConfigFormat,
     kind::Kind,
     loading::{Role, read_entries},
-    rewrite::{RewriteError, replace_config},
+    rewrite::{LockedConfig, RewriteError},
     source::{self, Lookup},
     suggestion,
     table::{self, Key, SECTIONS},
@@ -117,8 +117,9 @@ impl KeyChange {
         changes: &[(&str, Option<&str>)],
         environment: &Environment,
     ) -> Result<Self, KeyError> {
-        let (path, format) = Config::file(base)?;
-        let (old, place) = (Config::read(&path)?, path.display().to_string());
+        let file = LockedConfig::open(base)?;
+        let (path, format, old) = (file.path.clone(), file.format, file.text.clone());
+        let place = path.display().to_string();
         if source::find(&read_entries(&old, &place, format)?).is_some() {
             return Err(refused("source", "this peer takes its settings from a URL: change them there"));
         }
@@ -182,7 +183,7 @@ impl KeyChange {
         }
         let has_changed = *text != *old;
         if has_changed {
-            replace_config(&path, &text)?;
+            file.write(&text)?;
         }
         Ok(Self { path, has_changed, warnings })
     }

@@ -1,7 +1,7 @@
 //! The file `keyring.json`, with the secrets of a peer whose cluster has rotated them (reference/trust.md#files).
 
 use crate::{
-    SideFileError,
+    Config, SideFileError,
     secret_text::SecretText,
     side_file::{parse_json, read, write_json},
 };
@@ -29,7 +29,7 @@ struct Json {
 }
 
 /// A handle to the file.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct KeyringFile(PathBuf);
 
 impl KeyringFile {
@@ -52,6 +52,14 @@ impl KeyringFile {
             (format == FORMAT).then_some(KeyringRecord { secrets: secrets.collect::<Option<_>>()?, rotation })
         };
         Ok(read(&self.0, REMEDY, |bytes| parse_json(bytes, decode))?.unwrap_or_default())
+    }
+
+    /// Returns the secret that a peer with `config` uses.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn current(&self, config: &Config) -> Result<Option<ClusterSecret>, SideFileError> {
+        Ok(self.clone().open(config.cluster.secret.as_ref())?.map(|keyring| keyring.current()))
     }
 
     /// Makes the keyring of a peer with the `configured` secret, if it has one.

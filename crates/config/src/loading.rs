@@ -146,7 +146,7 @@ impl Config {
         let bytes = std::fs::read(path).map(Zeroizing::new);
         let bytes = bytes.map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
         let text = text::decode(&bytes).map_err(|why| ConfigError::Text { path: path.to_owned(), why })?;
-        Ok(Zeroizing::new(text.into_owned()))
+        Ok(Zeroizing::new(text))
     }
 
     /// Parses `text`, the contents of the configuration file at `path`. Returns the configuration and a warning for

@@ -1,14 +1,14 @@
 //! Gives the APIs of an existing configuration other users, and changes nothing else (reference/access.md#passwords).
 
 use crate::{
-    Config, ConfigError, Environment, Origin, edit, loading::read_entries, passwords::parse_users, source,
+    Config, ConfigError, Environment, Origin, edit,
+    loading::read_entries,
+    passwords::parse_users,
+    rewrite::{LockedConfig, RewriteError},
+    source,
 };
-use cluster_runtime::{PRIVATE, replace_keeping_copy};
 use serde_json::json;
-use std::{
-    io,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 const APIS: [&str; 3] = ["api.restapi", "api.pinsvcapi", "api.ipfsproxy"];
@@ -23,6 +23,9 @@ pub enum PasswordError {
     /// The configuration has other mistakes.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// The file cannot be written.
+    #[error(transparent)]
+    Write(#[from] RewriteError),
     /// The file has only a `source`.
     #[error("this peer takes its settings from a URL, so its own file cannot hold a password")]
     Sourced,
@@ -42,6 +45,7 @@ pub struct PasswordChange {
     /// Whether environment variables differ from the file in other settings.
     pub has_other_overrides: bool,
     text: Zeroizing<String>,
+    file: LockedConfig,
 }
 
 impl PasswordChange {
@@ -51,8 +55,9 @@ impl PasswordChange {
     /// The result would not be valid. The old passwords need not be: their file may be lost.
     pub fn prepare(base: &Path, users: &str, environment: &Environment) -> Result<Self, PasswordError> {
         let users = json!(parse_users(users).map_err(PasswordError::Users)?);
-        let (path, format) = Config::file(base)?;
-        let mut text = Config::read(&path)?;
+        let file = LockedConfig::open(base)?;
+        let (path, format) = (file.path.clone(), file.format);
+        let mut text = file.text.clone();
         let entries = read_entries(&text, &path.display().to_string(), format)?;
         if source::find(&entries).is_some() {
             return Err(PasswordError::Sourced);
@@ -84,14 +89,15 @@ impl PasswordChange {
             overridden_by: overridden_by.collect(),
             has_other_overrides,
             text,
+            file,
         })
     }
 
-    /// Replaces the file, or the target of the link that it is, and keeps a copy.
+    /// Writes the file, and keeps a copy.
     ///
     /// # Errors
     /// When the disk fails. Then the file is unchanged.
-    pub fn write(&self) -> io::Result<()> {
-        replace_keeping_copy(&self.path.canonicalize()?, PRIVATE, self.text.as_bytes())
+    pub fn write(&self) -> Result<(), PasswordError> {
+        Ok(self.file.write(&self.text)?)
     }
 }

@@ -4,6 +4,7 @@ use crate::{SecretText, secret_file, sections::Config};
 use cluster_core::{Multiaddr, pasted::unquoted};
 use multiaddr::Protocol;
 use std::collections::{BTreeMap, BTreeSet};
+use zeroize::Zeroizing;
 
 impl Config {
     /// Gives all three APIs the users of `text`, which has the form of a `basic_auth_credentials_file`.
@@ -11,12 +12,32 @@ impl Config {
     /// # Errors
     /// What is wrong with the text, without quoting it.
     pub fn protect_apis(&mut self, text: &str) -> Result<(), String> {
+        self.give_users(text, true)
+    }
+
+    /// Like [`Config::protect_apis`], for those that have no users yet.
+    ///
+    /// # Errors
+    /// What is wrong with the text, without quoting it.
+    pub fn protect_open_apis(&mut self, text: &str) -> Result<(), String> {
+        self.give_users(text, false)
+    }
+
+    /// Returns the users of the first API that has any, as JSON.
+    pub fn users(&self) -> Option<Zeroizing<String>> {
+        let apis = self.restapi.iter().chain(&self.pinsvcapi).map(|api| &api.basic_auth_credentials);
+        let users =
+            apis.chain(self.ipfsproxy.iter().map(|api| &api.basic_auth_credentials)).flatten().next()?;
+        serde_json::to_string(users).ok().map(Zeroizing::new)
+    }
+
+    fn give_users(&mut self, text: &str, replaces: bool) -> Result<(), String> {
         let users = parse_users(text)?;
         let apis = self.restapi.iter_mut().chain(&mut self.pinsvcapi);
         let apis = apis.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
         let proxy = self.ipfsproxy.iter_mut();
         let proxy = proxy.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
-        for (credentials, file) in apis.chain(proxy) {
+        for (credentials, file) in apis.chain(proxy).filter(|(own, _)| replaces || own.is_none()) {
             (*credentials, *file) = (Some(users.clone()), None);
         }
         Ok(())

@@ -46,7 +46,7 @@ pub(crate) fn read(path: &Path) -> Result<Zeroizing<String>, SecretFileError> {
     if file.take(LARGEST + 1).read_to_end(&mut bytes)? as u64 > LARGEST {
         return Err(SecretFileError::Large);
     }
-    let mut text = Zeroizing::new(text::decode(&bytes)?.into_owned());
+    let mut text = Zeroizing::new(text::decode(&bytes)?);
     while text.ends_with(['\n', '\r']) {
         text.pop();
     }

@@ -2,11 +2,12 @@
 //! (reference/trust.md#files).
 
 use crate::{
-    Config, SideFileError, TrustedPeers,
+    Config, KeyringFile, SideFileError, TrustedPeers,
     side_file::{parse_json, read, write_json},
 };
 use cluster_core::{
     PeerId,
+    secret::SecretKind,
     tables::Rows,
     text,
     trust::{Trust, TrustRecord, TrustSet, TrustStorage},
@@ -27,6 +28,7 @@ struct Json {
     format: u32,
     rows: String,
     is_accepted: Option<bool>,
+    familiar: Option<Vec<String>>,
 }
 
 /// A handle to the files.
@@ -35,6 +37,7 @@ pub struct TrustFiles {
     record: PathBuf,
     /// One peer ID on each line.
     forgotten: PathBuf,
+    keyring: KeyringFile,
     /// Raft trusts its members, whatever the folder's cluster was before.
     is_raft: bool,
 }
@@ -42,7 +45,12 @@ pub struct TrustFiles {
 impl TrustFiles {
     /// Names the files in the folder `base`.
     pub fn of(base: &Path) -> Self {
-        Self { record: base.join("trust.json"), forgotten: base.join("forgotten_peers"), is_raft: false }
+        Self {
+            record: base.join("trust.json"),
+            forgotten: base.join("forgotten_peers"),
+            keyring: KeyringFile::of(base),
+            is_raft: false,
+        }
     }
 
     /// Reads the record; `None` if the peer has never joined a cluster with the Merkle-CRDT.
@@ -50,9 +58,10 @@ impl TrustFiles {
     /// # Errors
     /// The file cannot be read.
     pub fn record(&self) -> Result<Option<TrustRecord>, SideFileError> {
-        let decode = |Json { format, rows, is_accepted }| {
+        let decode = |Json { format, rows, is_accepted, familiar }| {
             let rows = Rows::decode(&BASE64.decode(rows.as_bytes()).ok()?)?;
-            (format == FORMAT).then_some(TrustRecord { rows, is_accepted })
+            let familiar = familiar.map(|peers| peers.iter().filter_map(|peer| peer.parse().ok()).collect());
+            (format == FORMAT).then_some(TrustRecord { rows, is_accepted, familiar })
         };
         let remedy =
             "Copy it from another writer, or delete it if this peer's store was neither lost nor restored";
@@ -81,13 +90,12 @@ impl TrustFiles {
         };
         let is_raft = listed.is_none();
         let record = if is_raft { None } else { self.record()? };
-        Ok(TrustSet::new(
-            local,
-            configured,
-            (forgotten.unwrap_or_default(), record),
-            Box::new(Self { is_raft, ..self }),
-        )
-        .naming(bootstrap))
+        let secret = self.keyring.current(config)?;
+        let kept = (forgotten.unwrap_or_default(), record);
+        let trust =
+            TrustSet::new(local, configured, kept, Box::new(Self { is_raft, ..self })).naming(bootstrap);
+        let is_public = secret.is_some_and(|secret| secret.kind() == Some(SecretKind::Public));
+        Ok(if is_public { trust.with_public_secret() } else { trust })
     }
 }
 
@@ -102,6 +110,7 @@ impl TrustStorage for TrustFiles {
             format: FORMAT,
             rows: BASE64.encode(&record.rows.encode()),
             is_accepted: record.is_accepted,
+            familiar: record.familiar.as_ref().map(|peers| peers.iter().map(PeerId::to_string).collect()),
         };
         if self.is_raft { Ok(()) } else { write_json(&self.record, &json) }
     }

@@ -147,8 +147,10 @@ pub struct OperatorConfig {
     pub gateway_url: Option<String>,
     /// The public URLs of the APIs, by the names of their sections.
     pub api_urls: std::collections::BTreeMap<String, String>,
-    /// The users of a console under HTTPS, as JSON. An invited member gets them, since a browser may reach any peer under the name.
-    pub console_users: Option<cluster_core::naming::Secret>,
+    /// Whether the REST API is served under HTTPS, where a browser may reach any peer under the name.
+    pub has_console: bool,
+    /// The users of the APIs, as JSON. An invited writer gets them, or its open API would hand out the secret and the keys.
+    pub users: Option<cluster_core::naming::Secret>,
 }
 
 /// The settings that the peers of a cluster should share, and what else a newcomer or `doctor` needs to know of a peer.
@@ -177,6 +179,10 @@ pub struct PeerSettings {
     pub gateway_url: Option<String>,
     /// The IDs of the peers that it trusts, with its own; `None` for all.
     pub trusted: Option<Vec<String>>,
+    /// The IDs of the peers that were removed with `peers rm --forget`.
+    pub removed: Vec<String>,
+    /// Whether `enable_relay_hop` is off.
+    pub refuses_to_relay: bool,
     /// Whether its restriction of trust is not on disk yet.
     pub has_unsaved_trust: bool,
     /// Its clock, in milliseconds since 1970.

@@ -9,7 +9,7 @@ pub(crate) mod disks;
 pub(crate) mod endpoints;
 pub(crate) mod followers;
 pub(crate) mod invitations;
-mod opening;
+pub(crate) mod opening;
 pub(crate) mod peer_queries;
 mod remote_tokens;
 pub(crate) mod restore;

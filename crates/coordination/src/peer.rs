@@ -179,6 +179,7 @@ impl Peer {
             network: deps.network.clone(),
             tables: tables.clone(),
             informers: deps.informers.clone(),
+            keyring: config.operator.keyring.clone(),
             state: sync::status::State::new(&config.sync),
         });
         let sharding = Arc::new(Sharding {
@@ -327,6 +328,12 @@ impl Peer {
             tables: tables.clone(),
             invitations: invitations.clone(),
         });
+        let opening = Arc::new(crate::operator::opening::Opening {
+            roster: roster.clone(),
+            tables: tables.clone(),
+            invitations: invitations.clone(),
+            secrets: secrets.clone(),
+        });
         let trust_watch = Arc::new(TrustWatch { roster: roster.clone(), tables: tables.clone() });
         let queries = Arc::new(QueryHandler {
             uploads: Arc::new(crate::upload::receiver::UploadReceiver {
@@ -440,6 +447,7 @@ impl Peer {
             endpoints: Some(Arc::new(Endpoints { config: config.operator, ipfs: deps.ipfs.clone() })),
             files: Some(Arc::new(files.clone())),
             followers: Some(Arc::new(FollowerService {
+                opening: opening.clone(),
                 queries: queries.clone(),
                 pinset: pinset.clone(),
                 network: deps.network,
@@ -447,7 +455,7 @@ impl Peer {
             })),
             health: Some(health.clone()),
             history: Some(pruning.clone()),
-            invitations: Some(invitations),
+            invitations: Some(opening),
             membership: Some(membership.clone()),
             names: Some(Arc::new(naming.clone())),
             own_claims: None,

@@ -33,7 +33,10 @@ use cluster_fetch::ContentHosts;
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    sync::{Arc, Weak, atomic::AtomicBool},
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use tokio::{
@@ -74,6 +77,8 @@ pub(crate) struct Roster {
     pub(crate) clocks: Mutex<ClockVerdict>,
     /// Whether pins may be given a lineage, which Raft's members of earlier releases would drop.
     pub(crate) all_keep_lineage: AtomicBool,
+    /// See [`SyncStatus::note_removal`](crate::SyncStatus::note_removal).
+    pub(crate) was_told_removed: AtomicBool,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
     /// Wakes the jobs about trust and secrets.
@@ -113,6 +118,7 @@ impl Roster {
             removals: Removals::default(),
             clocks: Mutex::default(),
             all_keep_lineage: AtomicBool::new(deps.members.is_none()),
+            was_told_removed: AtomicBool::new(false),
             rows_changed: Notify::new(),
             new_rows: watch::Sender::new(()),
             started: Instant::now(),
@@ -344,7 +350,13 @@ impl Roster {
     }
 
     pub(crate) fn is_retired(&self) -> bool {
-        self.is_departing() && self.rows().has::<Retired>(&self.local)
+        self.was_told_removed.load(Relaxed)
+            || (self.is_departing() && self.rows().has::<Retired>(&self.local))
+    }
+
+    /// Fails if this peer was removed. It would take all others for down.
+    pub(crate) fn check_not_removed(&self, what: &'static str) -> Result<(), ApiError> {
+        if self.is_retired() { Err(ApiError::Impossible { what, cause: REMOVED.to_owned() }) } else { Ok(()) }
     }
 
     /// Returns whether `peer` was ever connected or heard, as far as this peer remembers.

@@ -33,8 +33,9 @@ pub enum Capability {
     GoShards,
     /// Derives pins from the [sharded claims](crate::claims::Claim::is_sharded) of tenants, and with the labels of manifests.
     ShardClaims,
-    /// Reads the [date of a removal](crate::ports::consensus::Operation::removal_time) in Raft's log.
-    RemovalTime,
+    /// [`Rules::V3`](crate::claims::Rules), and the [date of a removal](crate::ports::consensus::Operation::removal_time) in
+    /// Raft's log.
+    ClaimsV3,
 }
 
 /// The names in a ping. They never change.
@@ -54,7 +55,7 @@ const NAMES: [(Capability, &str); 16] = [
     (Capability::TenantMerge, "tenant-merge"),
     (Capability::GoShards, "go-shards"),
     (Capability::ShardClaims, "shard-claims"),
-    (Capability::RemovalTime, "removal-time"),
+    (Capability::ClaimsV3, "claims-v3"),
 ];
 
 /// A set of capabilities.

@@ -52,6 +52,13 @@ impl State {
         [&self.current].into_iter().chain(earlier).cloned().collect()
     }
 
+    fn lags_behind(&self, rotation: &Rotation) -> bool {
+        let is_about = |secret: Fingerprint| secret == rotation.secret || rotation.replaces.contains(&secret);
+        // After a change of the secret by hand, the tables still have the last rotation.
+        self.rotation.as_ref() < Some(rotation)
+            && self.accepted().iter().map(ClusterSecret::fingerprint).any(is_about)
+    }
+
     fn make_current(&mut self, secret: ClusterSecret) {
         self.earlier.insert(0, std::mem::replace(&mut self.current, secret));
         self.earlier.retain(|earlier| *earlier != self.current);
@@ -154,17 +161,18 @@ impl Keyring {
         })
     }
 
+    /// Returns whether `rotation` is yet to be [followed](Keyring::follow).
+    pub fn lags_behind(&self, rotation: &Rotation) -> bool {
+        self.state.read().lags_behind(rotation)
+    }
+
     /// Takes over `rotation` if it is newer, and is about a secret that this peer accepts. Returns whether it was.
     ///
     /// # Errors
     /// When the keyring cannot be stored.
     pub fn follow(&self, rotation: Rotation) -> io::Result<bool> {
         self.change(|state| {
-            let is_about =
-                |secret: Fingerprint| secret == rotation.secret || rotation.replaces.contains(&secret);
-            // After a change of the secret by hand, the tables still have the last rotation.
-            let applies = state.rotation.as_ref() < Some(&rotation)
-                && state.accepted().iter().map(ClusterSecret::fingerprint).any(is_about);
+            let applies = state.lags_behind(&rotation);
             state.rotation = Some(rotation);
             applies
         })

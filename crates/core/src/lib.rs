@@ -41,6 +41,7 @@ pub mod ports;
 pub mod rate_limit;
 pub mod secret;
 pub mod shards;
+pub mod shown_blocks;
 pub mod status;
 pub mod tables;
 pub mod takedown;

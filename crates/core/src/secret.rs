@@ -7,6 +7,18 @@ use zeroize::Zeroizing;
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClusterSecret(Zeroizing<[u8; 32]>);
 
+/// What a secret was made for. Its last bytes say so, and thus no lost store, old backup or new folder can make a peer forget it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SecretKind {
+    /// For the operator's own peers. It is never given to followers.
+    Private = 1,
+    /// For followers. Having it makes no peer trusted.
+    Public = 2,
+}
+
+/// So many bytes of a secret are random, if it has a [`SecretKind`].
+const RANDOM_BYTES: usize = 24;
+
 /// A hash of a secret, which does not reveal it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Fingerprint(pub(crate) [u8; 16]);
@@ -41,6 +53,20 @@ impl ClusterSecret {
     /// Creates a secret from raw bytes.
     pub fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(Zeroizing::new(bytes))
+    }
+
+    /// Turns a random secret into one of that `kind`.
+    #[must_use]
+    pub fn marked(mut self, kind: SecretKind) -> Self {
+        let (random, mark) = self.0.split_at_mut(RANDOM_BYTES);
+        let text = Zeroizing::new([b"ipfs-cluster-rs secret kind", &[kind as u8][..], random].concat());
+        mark.copy_from_slice(&access::hash(&text)[RANDOM_BYTES..]);
+        self
+    }
+
+    /// Returns `None` for a secret that a person, Go IPFS Cluster or a release before 0.7.0 has made.
+    pub fn kind(&self) -> Option<SecretKind> {
+        [SecretKind::Private, SecretKind::Public].into_iter().find(|kind| self.clone().marked(*kind) == *self)
     }
 
     /// Parses 64 hexadecimal digits of either case (internals/wire-protocol.md#the-cluster-secret). Line breaks, spaces
@@ -86,6 +112,16 @@ impl std::fmt::Debug for ClusterSecret {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_secret_tells_its_kind_wherever_it_is_copied_to() {
+        let random = ClusterSecret::from_bytes([7; 32]);
+        assert_eq!(random.kind(), None);
+        for kind in [SecretKind::Private, SecretKind::Public] {
+            let text = random.clone().marked(kind).expose_hex();
+            assert_eq!(ClusterSecret::parse_hex(&text).unwrap().kind(), Some(kind));
+        }
+    }
 
     #[test]
     fn a_secret_round_trips_and_never_shows_itself() {

@@ -85,6 +85,12 @@ impl std::fmt::Display for TrackerStatus {
 pub struct StatusFilter(u16);
 
 impl StatusFilter {
+    /// Returns the filter for the pins that are not known to be pinned everywhere they should be.
+    pub fn unfinished() -> Self {
+        use TrackerStatus::{ClusterError, PinError, PinQueued, Pinning, UnexpectedlyUnpinned};
+        Self::of(&[PinError, PinQueued, UnexpectedlyUnpinned, Pinning, ClusterError])
+    }
+
     /// Matches every status.
     pub const ALL: Self = Self(0);
 

@@ -30,6 +30,8 @@ pub struct TrustRecord {
     pub rows: Rows,
     /// Whether another writer trusted this peer when they were last asked.
     pub is_accepted: Option<bool>,
+    /// The writers that this peer knew when it was last in touch. A release before 0.7.0 has not recorded them.
+    pub familiar: Option<BTreeSet<PeerId>>,
 }
 
 impl TrustRecord {
@@ -54,6 +56,8 @@ pub struct TrustSet {
     configured: Trust,
     /// The peers of `--bootstrap`, which stay trusted when `*` is restricted.
     also_named: BTreeSet<PeerId>,
+    /// Whether the secret is one for followers, which restricts the cluster whatever the rows say.
+    has_public_secret: bool,
     state: RwLock<State>,
     /// The record as it is on disk.
     saved: Mutex<Option<TrustRecord>>,
@@ -71,6 +75,17 @@ struct State {
     retired: BTreeSet<PeerId>,
     /// See [`TrustSet::await_bootstrap`].
     bootstrap: Option<BTreeSet<PeerId>>,
+    /// See [`TrustSet::note_contact`].
+    is_in_touch: bool,
+}
+
+impl State {
+    fn is_stranger(&self, peer: &PeerId) -> bool {
+        let familiar = self.record.familiar.as_ref().filter(|familiar| !familiar.is_empty());
+        !self.is_in_touch
+            && !self.vouched.contains_key(peer)
+            && familiar.is_some_and(|all| !all.contains(peer))
+    }
 }
 
 impl std::fmt::Debug for TrustSet {
@@ -96,6 +111,8 @@ impl TrustSet {
             set.follow(&record.rows);
             set.state.write().record.is_accepted = record.is_accepted;
         }
+        set.state.write().record.familiar =
+            record.as_ref().map_or(Some(BTreeSet::new()), |record| record.familiar.clone());
         *set.saved.lock() = record;
         set
     }
@@ -103,13 +120,30 @@ impl TrustSet {
     /// Creates a set without persistent storage, which therefore does not support [`TrustSet::set_forgotten`].
     pub fn fixed(local: PeerId, configured: Trust) -> Self {
         let (also_named, state, saved, forgotten) = Default::default();
-        Self { local, configured, also_named, state, saved, forgotten, storage: None }
+        Self {
+            local,
+            configured,
+            also_named,
+            has_public_secret: false,
+            state,
+            saved,
+            forgotten,
+            storage: None,
+        }
     }
 
     /// Has `peers` count as configured beside `*`.
     #[must_use]
     pub fn naming(self, peers: &[PeerId]) -> Self {
         Self { also_named: peers.iter().copied().collect(), ..self }
+    }
+
+    /// Says that the peer's secret is [public](crate::secret::SecretKind::Public). A list of `trusted_peers` ignores it anyway.
+    #[must_use]
+    pub fn with_public_secret(self) -> Self {
+        let has_public_secret = self.configured == Trust::Everyone;
+        self.state.write().is_restricted |= has_public_secret;
+        Self { has_public_secret, ..self }
     }
 
     /// Decides whether `peer` is trusted, and why. Every other answer about trust is derived from this one.
@@ -129,7 +163,10 @@ impl TrustSet {
             (Trust::Only(peers), _) if peers.contains(peer) => Standing::Configured,
             (_, Some(Standing::Invited)) => Standing::Invited,
             (Trust::Only(_), _) => Standing::Unlisted,
-            (Trust::Everyone, _) if !state.is_restricted => Standing::HasSecret,
+            (Trust::Everyone, _) if !state.is_restricted => {
+                let is_stranger = state.is_stranger(peer) && !self.also_named.contains(peer);
+                if is_stranger { Standing::Stranger } else { Standing::HasSecret }
+            }
             (Trust::Everyone, None) if self.also_named.contains(peer) => Standing::Configured,
             (Trust::Everyone, voucher) => voucher.copied().unwrap_or(Standing::Unlisted),
         }
@@ -155,7 +192,7 @@ impl TrustSet {
             });
             state.vouched = vouched.collect();
             state.retired = rows.keys::<Retired>().filter(|peer| *peer != self.local).collect();
-            state.is_restricted = state.record.is_restricted();
+            state.is_restricted = state.record.is_restricted() || self.has_public_secret;
         }
     }
 
@@ -215,10 +252,15 @@ impl TrustSet {
     /// restriction, the answer is always yes, as in Go.
     pub fn is_accepted(&self) -> Option<bool> {
         let state = self.state.read();
-        match state.is_restricted {
-            true => state.record.is_accepted.or(state.vouched.get(&self.local).map(|_| true)),
-            false => Some(true),
+        if !state.is_restricted {
+            return Some(true);
         }
+        // Such a peer may be all that is left of its cluster.
+        let knows_no_writer = !state.record.is_restricted() && self.also_named.is_empty();
+        state
+            .record
+            .is_accepted
+            .or((knows_no_writer || state.vouched.contains_key(&self.local)).then_some(true))
     }
 
     /// Returns whether this peer has a signed voucher, from an invitation or from its restore.
@@ -229,6 +271,23 @@ impl TrustSet {
     /// Notes whether a writer trusts this peer, or all that have answered do not.
     pub fn set_accepted(&self, is_accepted: bool) {
         self.state.write().record.is_accepted = Some(is_accepted);
+    }
+
+    /// Notes whether this peer is in touch with the other `writers`. While it is not, the secret may have been rotated without
+    /// its knowledge, and so makes only those peers trusted that it has known before.
+    pub fn note_contact(&self, is_in_touch: bool, writers: impl IntoIterator<Item = PeerId>) {
+        let mut state = self.state.write();
+        state.is_in_touch = is_in_touch;
+        if is_in_touch || state.record.familiar.is_none() {
+            state.record.familiar = Some(writers.into_iter().collect());
+        }
+    }
+
+    /// Makes `peer` no stranger, because the operator or a writer has named it.
+    pub fn introduce(&self, peer: PeerId) {
+        if let Some(familiar) = self.state.write().record.familiar.as_mut().filter(|all| !all.is_empty()) {
+            familiar.insert(peer);
+        }
     }
 
     /// Has a new peer that trusts everyone merge nothing until it has the tables of one of its bootstrap `peers`. Only those
@@ -242,6 +301,7 @@ impl TrustSet {
 
     /// Adds a bootstrap peer that a domain has named.
     pub fn add_bootstrap(&self, peer: PeerId) {
+        self.introduce(peer);
         self.state.write().bootstrap.iter_mut().for_each(|peers| _ = peers.insert(peer));
     }
 

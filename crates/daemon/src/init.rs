@@ -19,9 +19,9 @@ use cluster_config::{
     ALL_IS_PUBLIC, Config, ConfigError, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind,
     DOMAINS_VARIABLE, Environment, ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
 };
-use cluster_core::{ClusterSecret, Multiaddr};
+use cluster_core::{ClusterSecret, Multiaddr, secret::SecretKind, text};
 use cluster_datastore::EngineKind;
-use cluster_runtime::{PRIVATE, make_private_folder, replace_keeping_copy};
+use cluster_runtime::{PRIVATE, keep_folder_private, make_private_folder, replace_keeping_copy};
 use rand::{TryRng, rngs::SysRng};
 use std::{
     collections::BTreeSet,
@@ -126,6 +126,7 @@ pub fn init(
 
     let base = &options.base;
     make_private_folder(base).map_err(|source| InitError::Write { path: base.clone(), source })?;
+    keep_folder_private(base);
     let lock = ExecutionLock::acquire(base)?;
     let files = ConfigFiles::of(base);
     if files.may_overwrite(format)? && !options.force {
@@ -177,7 +178,9 @@ pub fn init(
         }
     }
     if options.console {
-        console::open(&mut config, base, welcome.as_ref().and_then(|welcome| welcome.console_users.clone()))?;
+        console::open(&mut config, base, welcome.as_ref().and_then(|welcome| welcome.users.clone()))?;
+    } else if let Some(welcome) = welcome.as_ref().filter(|welcome| welcome.needs_password()) {
+        console::protect_invited(&mut config, base, welcome.users.clone())?;
     }
     // It is written before the configuration: without it, a Raft peer would begin a cluster of its own.
     match &welcome {
@@ -292,7 +295,7 @@ fn configure(
         SysRng
             .try_fill_bytes(&mut *bytes)
             .map_err(|error| InitError::Random(std::io::Error::other(error)))?;
-        config.cluster.secret = Some(ClusterSecret::from_bytes(*bytes));
+        config.cluster.secret = Some(ClusterSecret::from_bytes(*bytes).marked(SecretKind::Private));
     }
     let named = peers_named(peers);
     if !named.is_empty() {
@@ -309,7 +312,7 @@ fn is_secret_given(config: &Config, environment: &Environment) -> bool {
 }
 
 fn read_credentials(file: &Path) -> Result<Zeroizing<String>, InitError> {
-    let read = prompt::secret_from(file, "Enter user:password for the APIs: ", |_| true);
+    let read = prompt::secret_from(file, "Enter user:password for the APIs: ", text::decode, |_| true);
     read.map_err(|error| InitError::Credentials(error.to_string()))
 }
 

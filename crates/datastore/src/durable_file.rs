@@ -51,9 +51,9 @@ pub(crate) fn remove_folder(path: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// Creates a folder and any missing parents, then syncs its parent so that the directory entry is durable.
+/// Creates a folder and any missing parents, for their owner alone, then syncs its parent so that the directory entry is durable.
 pub(crate) fn create_folder(path: &Path) -> Result<(), StoreError> {
-    fs::create_dir_all(path).map_err(|error| StoreError::io("create", path, error))?;
+    cluster_runtime::make_private_folder(path).map_err(|error| StoreError::io("create", path, error))?;
     sync_parent(path)
 }
 

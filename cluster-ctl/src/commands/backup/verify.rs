@@ -4,11 +4,14 @@ use super::{download::Download, earlier::decrypt_by_peer, printable, report::Rep
 use crate::{failure::Failure, global_flags::GlobalArgs, output::Output, session::connect};
 use clap::Args;
 use cluster_backup::{Encrypted, Identity, Passphrase, ReadError, Reader};
-use cluster_client::{BackupKeys, Client, api_types::core::ClusterSecret};
+use cluster_client::{
+    BackupKeys, Client,
+    api_types::core::{ClusterSecret, text},
+};
 use std::{
     env,
     fmt::Display,
-    fs::{self, File},
+    fs::File,
     io::BufReader,
     path::{Path, PathBuf},
     time::Duration,
@@ -141,7 +144,7 @@ fn keys_at_hand(global: &GlobalArgs) -> Vec<(Vec<Identity>, String)> {
     let secret_file = global.connection().ok().and_then(|connection| connection.secret_file);
     let secrets = [
         Some(String::from(&*global.secret)),
-        secret_file.and_then(|file| fs::read_to_string(file).ok()),
+        secret_file.and_then(|file| text::read(&file).ok()),
         env::var("CLUSTER_SECRET").ok(),
     ];
     let of_secret = |text: String| Identity::of_cluster(&ClusterSecret::parse_hex(text.trim()).ok()?).ok();

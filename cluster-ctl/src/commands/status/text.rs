@@ -126,7 +126,12 @@ impl Status<'_> {
                 .size("SIZE", size)
                 .time(
                     "VERIFIED",
-                    holders.iter().filter_map(|(_, on)| on.verified).min_by_key(|at| at.unix_seconds()),
+                    // A copy that was never checked counts as the oldest.
+                    holders
+                        .iter()
+                        .map(|(_, on)| on.verified)
+                        .min_by_key(|at| at.map(|at| at.unix_seconds()))
+                        .flatten(),
                 )
                 .time(
                     "UPDATED",

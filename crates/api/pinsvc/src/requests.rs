@@ -19,13 +19,12 @@ use cluster_core::{
         cluster_api::{ApiError, GlobalPinStatus},
     },
 };
-use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use http::{StatusCode, request::Parts};
-use std::{convert::Infallible, sync::Arc, time::Duration};
+use std::{convert::Infallible, sync::Arc};
 
-/// A list takes a request as `pinned`, without asking the peers, once its content was complete and it is this old.
-const SETTLED_AFTER: Duration = Duration::from_mins(10);
+/// From this many requests on, a list asks the peers for their unfinished pins, and not about each request.
+const MANY: usize = 256;
 
 type Answer = Result<Reply, PinningError>;
 
@@ -39,7 +38,7 @@ pub(crate) fn parse_id(text: &str) -> Result<(PinKey, u64), NotACid> {
 }
 
 fn status_of(claim: &Claim, found: &GlobalPinStatus) -> Status {
-    if claim.is_live() { status::of(&found.peers) } else { Status::Failed }
+    if claim.is_live() { status::of_pin(found) } else { Status::Failed }
 }
 
 pub(crate) struct Requests {
@@ -111,14 +110,20 @@ impl Requests {
     pub(crate) async fn list(&self, query: &ListQuery) -> Answer {
         let (mut pages, mut count, mut first) =
             (self.claims.claims(query.cids.iter().cloned().collect()), 0, Vec::new());
+        let mut judged = 0;
+        let mut unfinished = None;
         while let Some(mut claims) = pages.try_next().await? {
             claims.retain(|claim| query.matches(&claim.pin));
-            let is_settled = |claim: &Claim| {
-                let age = now().since(claim.pin.timestamp.unwrap_or_default().millis());
-                claim.is_live() && claim.size.is_some() && age >= SETTLED_AFTER
+            judged += claims.len();
+            if judged >= MANY && query.is_about_status() && unfinished.is_none() {
+                unfinished = Some(self.claims.unfinished().await?);
+            }
+            let is_surely_pinned = |claim: &Claim| {
+                let is_complete = claim.is_live() && claim.size.is_some() && !claim.is_sharded();
+                is_complete && unfinished.as_ref().is_some_and(|keys| !keys.contains(&claim.pin.key()))
             };
             let needs_asking = |claim: &Claim, place: usize| {
-                !is_settled(claim) && (query.is_about_status() || place <= query.limit)
+                !is_surely_pinned(claim) && (query.is_about_status() || place <= query.limit)
             };
             let asked =
                 Vec::from_iter((count..).zip(&claims).map(|(place, claim)| needs_asking(claim, place)));

@@ -176,7 +176,11 @@ impl<'a> Selection<'a> {
     /// Fills `self.hidden` with the queued, pinning or failed pins that the status filter excludes.
     async fn hide(&mut self) -> Result<(), ApiError> {
         let (members, before) = (self.members(), self.query.before.filter(|_| self.query.search().is_none()));
-        let mut pages = self.service.cluster.statuses.status_all(status::unfinished(), Scope::Cluster);
+        let mut pages = self
+            .service
+            .cluster
+            .statuses
+            .status_all(cluster_core::StatusFilter::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
             let mut changed_later = Vec::new();
             for found in page? {
@@ -203,7 +207,11 @@ impl<'a> Selection<'a> {
     /// Collects the queued, pinning or failed pins that match the status filter.
     async fn find_unfinished(&mut self) -> Result<(), ApiError> {
         let (mut seen, members) = (KeySet::default(), self.members());
-        let mut pages = self.service.cluster.statuses.status_all(status::unfinished(), Scope::Cluster);
+        let mut pages = self
+            .service
+            .cluster
+            .statuses
+            .status_all(cluster_core::StatusFilter::unfinished(), Scope::Cluster);
         while let Some(page) = pages.next().await {
             let mut keys = Vec::new();
             for found in page? {

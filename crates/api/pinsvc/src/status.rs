@@ -3,7 +3,7 @@
 
 use cluster_api_types::pinsvc::Status;
 use cluster_core::{
-    PeerId, StatusFilter, TrackerStatus,
+    PeerId, TrackerStatus,
     ports::cluster_api::{GlobalPinStatus, PinStatusOnPeer},
 };
 
@@ -53,7 +53,7 @@ fn is_retrying(peer: &PinStatusOnPeer) -> bool {
     }
 }
 
-/// Like [`of`], for an entry of a list with the filter [`unfinished`]. Such a list leaves out the peers that hold the pin.
+/// Like [`of`], for an entry of a list with the filter [`StatusFilter::unfinished`](cluster_core::StatusFilter::unfinished). Such a list leaves out the peers that hold the pin.
 pub(crate) fn of_unfinished(found: &GlobalPinStatus, members: &[PeerId]) -> Status {
     let GlobalPinStatus { pin, peers, .. } = found;
     let only_trouble =
@@ -62,17 +62,6 @@ pub(crate) fn of_unfinished(found: &GlobalPinStatus, members: &[PeerId]) -> Stat
     let holders = if pin.allocations.is_empty() { members } else { &pin.allocations };
     let one_is_left_out = holders.iter().any(|holder| peers.iter().all(|peer| peer.peer != *holder));
     unless_shards_lack(found, if only_trouble && one_is_left_out { Status::Pinned } else { of(peers) })
-}
-
-/// Returns a filter for unfinished pins: those that are not known to be pinned everywhere they should be.
-pub(crate) fn unfinished() -> StatusFilter {
-    StatusFilter::of(&[
-        TrackerStatus::PinError,
-        TrackerStatus::PinQueued,
-        TrackerStatus::UnexpectedlyUnpinned,
-        TrackerStatus::Pinning,
-        TrackerStatus::ClusterError,
-    ])
 }
 
 #[cfg(test)]

@@ -116,7 +116,7 @@ fn read(path: &Path) -> Result<(Identity, String), IdentityError> {
         Err(source) => return Err(IdentityError::File { path: path.to_owned(), source }),
     };
     let text = text::decode(&bytes).map_err(|why| IdentityError::Text { path: path.to_owned(), why })?;
-    let text = Zeroizing::new(text.into_owned());
+    let text = Zeroizing::new(text);
     // The parse error may quote the private key, so keep only its position.
     let raw: RawIdentity = serde_json::from_str(&text).map_err(|error| IdentityError::Form {
         path: path.to_owned(),

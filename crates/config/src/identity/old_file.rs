@@ -23,7 +23,7 @@ struct OldCluster {
 /// the file has no identity or cannot be parsed. Unrelated errors are reported later, when the configuration is loaded.
 pub(super) fn read(path: &Path) -> Result<Option<(Identity, String)>, IdentityError> {
     let Ok(bytes) = fs::read(path).map(Zeroizing::new) else { return Ok(None) };
-    let Ok(text) = text::decode(&bytes).map(|text| Zeroizing::new(text.into_owned())) else {
+    let Ok(text) = text::decode(&bytes).map(Zeroizing::new) else {
         return Ok(None);
     };
     let Ok(OldConfiguration { cluster }) = serde_json::from_str(&text) else { return Ok(None) };

@@ -156,7 +156,7 @@ async fn request(url: &Url) -> Result<Zeroizing<String>, FetchError> {
 }
 
 fn to_text(body: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, FetchError> {
-    Ok(Zeroizing::new(text::decode(&unpack(body)?)?.into_owned()))
+    Ok(Zeroizing::new(text::decode(&unpack(body)?)?))
 }
 
 /// Decompresses `body` if it starts with the gzip magic number. Some object stores serve a gzipped upload as is,

@@ -14,7 +14,7 @@ use std::time::Duration;
 /// applied by the old rules. Version 1 was never released and is not supported.
 const VERSION: u8 = 6;
 
-/// The version of a change of claims by [`Rules::V2`] whose ends have the date of the proposal. 0.6.0 can apply it.
+/// The version of a change of claims by [`Rules::V2`], whose ends have the date of the proposal. 0.6.0 can apply it.
 const CLAIMS_V2: u8 = 5;
 
 /// The version of a proposal with rows of tables, or with a change of claims by [`Rules::V1`]. 0.4.0 can apply it.
@@ -118,6 +118,7 @@ impl Proposal {
         let claim = operation.kind.claim();
         let version = match claim.map(|claim| claim.rules) {
             Some(Rules::V1) => CLAIMS_V1,
+            Some(Rules::V3) => VERSION,
             _ if operation.removal_time != UnixMillis(0) => VERSION,
             Some(Rules::V2) => CLAIMS_V2,
             None if !operation.rows.is_empty() => CLAIMS_V1,
@@ -221,7 +222,11 @@ fn read(bytes: &[u8]) -> Option<Proposal> {
         _ => return None,
     };
     if !claim.is_empty() {
-        let rules = if version > CLAIMS_V1 { Rules::V2 } else { Rules::V1 };
+        let rules = match version {
+            ..=CLAIMS_V1 => Rules::V1,
+            CLAIMS_V2 => Rules::V2,
+            _ => Rules::V3,
+        };
         kind = OperationKind::Claim(ClaimChange::decode(claim, rules, kind.key(), kind.pin())?.into());
     }
     let operation = Operation {

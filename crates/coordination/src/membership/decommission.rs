@@ -59,10 +59,8 @@ pub(crate) struct Risk {
     pub(crate) lacking_roots: RootsAmong,
     /// The pins that only its IPFS daemon has, and that are not in the pinset.
     pub(crate) unknown_pins: Vec<Cid>,
-    /// Other state that only it has, and that waiting does not copy.
+    /// What else only it has or does, and waiting does not change.
     pub(crate) left_behind: Vec<String>,
-    /// The same for state that does not hold up a removal, because Kubo is a program of its own and keeps it.
-    pub(crate) left_in_kubo: Vec<String>,
     /// Why there may be more.
     pub(crate) doubt: Option<String>,
     /// The pins that have lost blocks, and of which other peers have all the rest.
@@ -70,12 +68,8 @@ pub(crate) struct Risk {
 }
 
 impl Risk {
-    fn note_kubo(&mut self, purpose: Purpose, state: Option<Exposure>) {
-        let only_here = state.filter(|state| state.copies == 1).map(|state| state.cause);
-        match purpose {
-            Purpose::SwitchOff => self.left_behind.extend(only_here),
-            Purpose::Removal => self.left_in_kubo.extend(only_here),
-        }
+    fn note_kubo(&mut self, state: Option<Exposure>) {
+        self.left_behind.extend(state.filter(|state| state.copies == 1).map(|state| state.cause));
     }
 
     /// Returns the sharded roots among all pins at risk.
@@ -163,8 +157,8 @@ impl Decommission {
         // Backwards, so that what moves on meanwhile is still seen: an upload as a change, and that as a pin.
         for kind in StateKind::ALL.into_iter().rev() {
             match kind {
-                StateKind::KuboKeys => risk.note_kubo(leaving.purpose, kubo.of_keys()),
-                StateKind::KuboMfs => risk.note_kubo(leaving.purpose, kubo.of_mfs()),
+                StateKind::KuboKeys => risk.note_kubo(kubo.of_keys()),
+                StateKind::KuboMfs => risk.note_kubo(kubo.of_mfs()),
                 StateKind::GuardedTables if !has_answered => {}
                 StateKind::GuardedTables => self.secure_tables(peer, &state, risk).await?,
                 StateKind::MfsRoots => {
@@ -175,6 +169,13 @@ impl Decommission {
                 StateKind::SurplusCopies => self.count_replaced(peer, risk).await?,
                 StateKind::Pins => self.count_pins(leaving, risk).await?,
             }
+        }
+        if let Some((one, other)) = Box::pin(roster.linked_only_by(peer)).await {
+            risk.left_behind.push(format!(
+                "it is the only relay between {} and {}. Add a trusted peer that both can reach, or let one reach the other",
+                roster.name_of(&one),
+                roster.name_of(&other)
+            ));
         }
         // Only now: a root may wait for the holders that counting the pins has added.
         if risk.at_risk > 0 {

@@ -158,6 +158,9 @@ impl PeerApi for Health {
 
     fn peers(&self, with_silent: bool) -> BoxStream<'static, Result<PeerInfo, ApiError>> {
         match with_silent {
+            true if let Err(removed) = self.roster.check_not_removed("list the peers") => {
+                Box::pin(futures_util::stream::iter([Err(removed)]))
+            }
             true => Box::pin(self.describe_all()),
             false => Box::pin(self.describe_members().map(Ok)),
         }

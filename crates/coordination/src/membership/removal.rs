@@ -165,9 +165,6 @@ impl Membership {
     async fn take_pins_from(&self, leaving: Leaving, notice: &Notice) -> Result<(), ApiError> {
         self.pin_service.take_pins_from(leaving.peer).await?;
         let risk = self.copy_from(leaving, notice).await?;
-        for what in risk.left_in_kubo {
-            tracing::warn!(target: "cluster", what, "a peer is removed whose Kubo is still needed");
-        }
         for damaged in risk.damaged {
             let (cid, cause) = (damaged.example.unwrap_or_default(), damaged.cause);
             tracing::error!(target: "cluster", %cid, cause, "a peer is removed whose copy of a pin was damaged");

@@ -123,6 +123,7 @@ impl BackupService {
 
         // A conversion to Raft leaves the restriction's tombstone.
         let is_published = roster.rows().versions::<OnlyListedTrusted>().next().is_some()
+            || self.keyring.iter().any(|keyring| roster.rows().publishes(&keyring.current()))
             || !roster.known_followers().is_empty();
         // A secret that is about to be replaced may have leaked.
         let keyring = self.keyring.as_ref().filter(|keyring| !is_published && keyring.missing().is_none());

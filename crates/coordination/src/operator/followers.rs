@@ -1,6 +1,6 @@
 //! Opens the cluster to followers, closes it, and reports on them (reference/followers.md#opening-a-cluster).
 
-use super::{invitations::is_loopback, peer_queries::QueryHandler};
+use super::{invitations::is_loopback, opening::Opening, peer_queries::QueryHandler};
 use crate::{
     PlaceOn, SpotChecker, follower_config, followers::add_root_coverage, pinset_reader::PinsetReader,
 };
@@ -20,6 +20,7 @@ use std::sync::Arc;
 pub(crate) struct FollowerService {
     /// A published configuration has what this tells a peer that joins.
     pub(crate) queries: Arc<QueryHandler>,
+    pub(crate) opening: Arc<Opening>,
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) spot_checker: Arc<SpotChecker>,
@@ -36,7 +37,7 @@ impl FollowerApi for FollowerService {
                 return Err(ApiError::Impossible { what: "open the cluster", cause });
             }
             tables.require(Capability::Volunteers).await?;
-            let mut invited = invitations.invite(true, force).await?;
+            let mut invited = self.opening.invite(true, force).await?;
             let writers = invitations.writers().await?;
             if roster.place_on == PlaceOn::Untrusted {
                 invited.notes.push("pin_only_on_untrusted_peers is set, so pins are allocated to followers, and their copies count.".to_owned());

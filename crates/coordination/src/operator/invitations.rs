@@ -5,16 +5,12 @@ use cluster_core::{
     ClusterSecret, Multiaddr, PeerId, access,
     invitation::Invitation,
     keyring::Keyring,
-    ports::{
-        InvitationApi, Network,
-        cluster_api::{Answer, ApiError},
-        membership_api::Invited,
-    },
+    ports::{Network, cluster_api::ApiError, membership_api::Invited},
     tables::{Invitations, Rows, Write},
 };
 use cluster_runtime::now;
 use multiaddr::Protocol;
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use zeroize::Zeroizing;
 
 /// How long the pass in an invitation makes newcomers trusted.
@@ -32,63 +28,67 @@ pub(crate) struct InvitationService {
     pub(crate) network: Arc<dyn Network>,
 }
 
-impl InvitationApi for InvitationService {
-    fn invite(&self, follower: bool, force: bool) -> Answer<'_, Invited> {
-        Box::pin(async move {
-            let impossible =
-                |cause: &str| Err(ApiError::Impossible { what: "invite", cause: cause.to_owned() });
-            let (addresses, mut notes) = (self.own_addresses(), Vec::new());
-            self.roster.may_write().await?;
-            let secret =
-                self.keyring.as_deref().map(|keyring| newest_secret(keyring, "invite")).transpose()?;
-            if addresses.is_empty() {
-                return impossible("this peer has no address: see its setting cluster.listen_multiaddress");
-            } else if follower && self.roster.is_raft {
-                return impossible(
-                    "with Raft, whoever has the cluster secret can change the pinset, so nobody can only follow",
-                );
-            }
-            if addresses.iter().all(is_loopback) {
-                notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
-            } else if !addresses.iter().any(|address| may_be_public(address) && self.is_confirmed(address)) {
-                notes.push(
+impl InvitationService {
+    /// Fails if this peer cannot make such an invitation.
+    pub(super) async fn check(&self, follower: bool) -> Result<(), ApiError> {
+        let impossible = |cause: &str| Err(ApiError::Impossible { what: "invite", cause: cause.to_owned() });
+        self.roster.may_write().await?;
+        if self.own_addresses().is_empty() {
+            return impossible("this peer has no address: see its setting cluster.listen_multiaddress");
+        } else if follower && self.roster.is_raft {
+            return impossible(
+                "with Raft, whoever has the cluster secret can change the pinset, so nobody can only follow",
+            );
+        }
+        self.secret().map(drop)
+    }
+
+    fn secret(&self) -> Result<Option<ClusterSecret>, ApiError> {
+        self.keyring.as_deref().map(|keyring| newest_secret(keyring, "invite")).transpose()
+    }
+
+    /// For a `follower`, the cluster must be [open](super::opening) already.
+    pub(super) async fn make(&self, follower: bool) -> Result<Invited, ApiError> {
+        let addresses = self.own_addresses();
+        let mut notes = Vec::new();
+        if addresses.iter().all(is_loopback) {
+            notes.push("This peer listens only on loopback, so only this machine can join.".to_owned());
+        } else if !addresses.iter().any(|address| may_be_public(address) && self.is_confirmed(address)) {
+            notes.push(
                     "This peer has no public relay, and its addresses are private or may be a router's. So perhaps only machines in its \
                      network can reach it. For others, invite on a peer with a public address, or \
                      forward this peer's port in the router and set cluster.announce_multiaddress."
                         .to_owned(),
                 );
-            }
-            let rotation = self.keyring.as_ref().and_then(|keyring| keyring.rotation());
-            let recipients =
-                rotation.iter().filter(|last| !last.is_retired).flat_map(|last| &last.recipients);
-            let lacks_secret =
-                |peer: &&PeerId| self.roster.is_foreign(peer) && !self.network.uses_current_secret(peer);
-            notes.extend(recipients.filter(lacks_secret).map(|peer| {
-                let peer = self.roster.name_of(peer);
-                format!(
-                    "The new peer cannot reach {peer} until that has the new secret: see `secret status`."
-                )
-            }));
-            let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
-            match &pass {
-                Some(_) if self.roster.is_raft => {}
-                Some(pass) => {
-                    let write = Write::put::<Invitations>(&key_of(&pass[..]), &now().plus(PASS_LIFETIME));
-                    let with_ended = |known: &Rows| {
-                        let ended = known.list::<Invitations>().filter(|(_, end)| *end < now());
-                        Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
-                    };
-                    self.tables.write(with_ended).await?;
-                }
-                None => notes.extend(self.restrict(force).await?),
-            }
-            let invitation = Invitation { secret, peer: self.roster.local, addresses, pass };
-            Ok(Invited { word: invitation.word(), notes })
-        })
+        }
+        let rotation = self.keyring.as_ref().and_then(|keyring| keyring.rotation());
+        let recipients = rotation.iter().filter(|last| !last.is_retired).flat_map(|last| &last.recipients);
+        let lacks_secret =
+            |peer: &&PeerId| self.roster.is_foreign(peer) && !self.network.uses_current_secret(peer);
+        notes.extend(recipients.filter(lacks_secret).map(|peer| {
+            let peer = self.roster.name_of(peer);
+            format!("The new peer cannot reach {peer} until that has the new secret: see `secret status`.")
+        }));
+        let pass = (!follower).then(|| Zeroizing::new(rand::random::<[u8; 16]>()));
+        if let Some(pass) = pass.as_ref().filter(|_| !self.roster.is_raft) {
+            let write = Write::put::<Invitations>(&key_of(&pass[..]), &now().plus(PASS_LIFETIME));
+            let with_ended = |known: &Rows| {
+                let ended = known.list::<Invitations>().filter(|(_, end)| *end < now());
+                Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
+            };
+            self.tables.write(with_ended).await?;
+        }
+        let invitation = Invitation { secret: self.secret()?, peer: self.roster.local, addresses, pass };
+        Ok(Invited { word: invitation.word(), notes })
     }
-}
 
-impl InvitationService {
+    /// Lists the writers that this peer knows of, running or not.
+    pub(super) async fn writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {
+        let mut writers = self.roster.known_writers(self.tables.pinset.holders().await?);
+        writers.retain(|peer| !self.roster.is_visitor(peer));
+        Ok(writers)
+    }
+
     /// Has the whole cluster trust `peer`, if `pass` is from a recent invitation.
     pub(super) async fn redeem(&self, pass: &[u8], peer: PeerId) -> Result<(), ApiError> {
         if self.roster.is_raft {

@@ -1,52 +1,107 @@
-//! Restricts trust before a follower gets the secret (reference/trust.md#opening-and-closing).
+//! Restricts trust and replaces the secret before a follower gets it (reference/trust.md#opening-and-closing).
 
-use super::invitations::InvitationService;
-use crate::{PeerQuery, PeerSettings};
+use super::{invitations::InvitationService, secrets::SecretService};
+use crate::{PeerQuery, PeerSettings, Tables, roster::Roster};
 use cluster_core::{
     PeerId,
-    ports::cluster_api::ApiError,
+    capability::Capability,
+    ports::{
+        InvitationApi,
+        cluster_api::{Answer, ApiError},
+        membership_api::Invited,
+    },
     tables::{OnlyListedTrusted, Restriction, Rows, Trusted, Voucher, Write},
     trust::Trust,
 };
 use futures_util::future::join_all;
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::time::{sleep, timeout};
 
 const CONFIRM_LIMIT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
-const EARLIER_BACKUPS: &str = "The secret decrypts the backups that were made so far without --recipient or a passphrase. If others \
-                               may get one, run `secret rotate` and `secret retire`, and only publish a token from after that.";
+const NEW_SECRET: &str = "Followers get a new cluster secret, because the earlier one decrypts backups. It is in each peer's \
+                          keyring.json; keep a copy with `secret export`. Earlier invitations no longer work.";
 
 const LATER_BACKUPS: &str = "From now on, `backup` encrypts to the identities of the writers, not to the secret. Keep a copy of \
                              identity.json off this machine, or give --recipient.";
 
-impl InvitationService {
-    /// Lists the writers that this peer knows of, running or not.
-    pub(super) async fn writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {
-        let mut writers = self.roster.known_writers(self.tables.pinset.holders().await?);
-        writers.retain(|peer| !self.roster.is_visitor(peer));
-        Ok(writers)
+/// Makes invitations, and opens the cluster before the first one for a follower.
+pub(crate) struct Opening {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) tables: Arc<Tables>,
+    pub(crate) invitations: Arc<InvitationService>,
+    pub(crate) secrets: Arc<SecretService>,
+}
+
+impl InvitationApi for Opening {
+    fn invite(&self, follower: bool, force: bool) -> Answer<'_, Invited> {
+        Box::pin(async move {
+            self.invitations.check(follower).await?;
+            let notes = if follower { Box::pin(self.open(force)).await? } else { Vec::new() };
+            let mut invited = self.invitations.make(follower).await?;
+            invited.notes.extend(notes);
+            Ok(invited)
+        })
+    }
+}
+
+impl Opening {
+    /// Restricts trust, and then replaces a secret that has been private. Returns what the operator should know.
+    async fn open(&self, force: bool) -> Result<Vec<String>, ApiError> {
+        let rows = self.roster.rows();
+        let is_restricted = rows.get::<OnlyListedTrusted>(&()) == Some(Restriction::Confirmed);
+        let is_private = self.invitations.keyring.iter().any(|keyring| !rows.publishes(&keyring.current()));
+        let writers = self.invitations.writers().await?;
+        let mut notes = Vec::new();
+        if is_private {
+            notes.extend(self.check_go_peers(&writers, force)?);
+            self.tables.require(Capability::Rotation).await?;
+        }
+        if !is_restricted {
+            notes.extend(self.restrict(&writers, force).await?);
+        }
+        if is_private {
+            notes.extend([NEW_SECRET, LATER_BACKUPS].map(str::to_owned));
+            notes.extend(Box::pin(self.secrets.rotate_to_public()).await?);
+        }
+        // Last, because from then on a secret without a kind counts as published.
+        if !is_restricted {
+            self.tables.write(|_: &Rows| Ok(vec![mark(Restriction::Confirmed)])).await?;
+        }
+        Ok(notes)
     }
 
-    /// Has all writers stop trusting whoever has the secret. Returns what the operator should know.
-    pub(super) async fn restrict(&self, force: bool) -> Result<Vec<String>, ApiError> {
-        let (roster, trust, writers) = (&self.roster, &self.tables.trust, self.writers().await?);
-        let running = roster.running();
-        let (foreign, ours): (Vec<_>, Vec<_>) = writers
-            .iter()
-            .copied()
-            .partition(|peer| *peer != roster.local && roster.runs_earlier_release(peer));
-        let mut notes = Vec::from_iter(foreign.iter().map(|peer| {
-            format!(
-                "{} is a Go peer or runs an older release. If its trusted_peers is \"*\", a follower can change the pinset \
-                 through it.",
-                roster.name_of(peer)
-            )
-        }));
-        if trust.rows().get::<OnlyListedTrusted>(&()) == Some(Restriction::Confirmed) {
-            return Ok(notes);
+    /// Returns a warning if peers that cannot fetch a new secret are to be passed over.
+    fn check_go_peers(&self, writers: &BTreeSet<PeerId>, force: bool) -> Result<Option<String>, ApiError> {
+        let mut peers = Vec::from_iter(writers.union(&self.roster.known_followers()).copied());
+        peers.retain(|peer| *peer != self.roster.local && self.roster.runs_earlier_release(peer));
+        let problem = format!(
+            "followers get a new cluster secret, which these Go peers cannot fetch: {}. They stay in the cluster with the old one, \
+             where followers cannot reach them. One that is trusted now stays so, even if it only follows",
+            self.roster.names_of(&peers)
+        );
+        match (peers.is_empty(), force) {
+            (true, _) => Ok(None),
+            (false, true) => Ok(Some(format!(
+                "Warning: {problem}. Before you give one the new secret, replace any \"*\" in its trusted_peers."
+            ))),
+            (false, false) => Err(ApiError::Impossible {
+                what: "give the secret to followers",
+                cause: format!(
+                    "{problem}. Migrate them, remove them with `peers rm --forget`, or add --force"
+                ),
+            }),
         }
+    }
+
+    /// Has all writers stop trusting whoever has the secret.
+    async fn restrict(&self, writers: &BTreeSet<PeerId>, force: bool) -> Result<Vec<String>, ApiError> {
+        let (roster, trust) = (&self.roster, &self.tables.trust);
+        let running = roster.running();
+        let has_tables = |peer: &PeerId| *peer == roster.local || !roster.runs_earlier_release(peer);
+        let ours = Vec::from_iter(writers.iter().copied().filter(has_tables));
+        let mut notes = Vec::new();
 
         // The restriction cannot be undone, so a command that is sure to fail must not write it.
         let is_off = |peer: &&PeerId| !running.contains(peer) && !roster.state(peer).is_present();
@@ -58,7 +113,6 @@ impl InvitationService {
                     .to_owned(),
             );
         }
-        let mark = |state| Write::put::<OnlyListedTrusted>(&(), &state);
         let restrict = |known: &Rows| {
             let unvouched = writers.iter().filter(|peer| !known.has::<Trusted>(peer));
             let vouchers = unvouched.map(|peer| Write::put::<Trusted>(peer, &Voucher::of_opening()));
@@ -72,8 +126,6 @@ impl InvitationService {
             ours.iter().zip(confirmed).filter(|(_, waited)| waited.is_err()).map(|(peer, _)| *peer),
         );
         notes.extend(self.check_confirmed(&missing, force)?);
-        self.tables.write(|_: &Rows| Ok(vec![mark(Restriction::Confirmed)])).await?;
-        notes.extend(self.keyring.iter().flat_map(|_| [EARLIER_BACKUPS, LATER_BACKUPS].map(str::to_owned)));
         Ok(notes)
     }
 
@@ -108,4 +160,8 @@ impl InvitationService {
             }),
         }
     }
+}
+
+fn mark(state: Restriction) -> Write {
+    Write::put::<OnlyListedTrusted>(&(), &state)
 }

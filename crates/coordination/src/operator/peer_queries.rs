@@ -52,10 +52,9 @@ impl QueryHandler {
                     .map_err(call_failed)?;
                 let mut welcome = serde_json::json!(self.settings());
                 // Without a secret, anybody could ask a peer with Raft.
-                if let Some(users) =
-                    self.config.console_users.as_ref().filter(|_| self.config.keyring.is_some())
-                {
-                    welcome["console_users"] = String::from_utf8_lossy(&users.0).into();
+                if let Some(users) = self.config.users.as_ref().filter(|_| self.config.keyring.is_some()) {
+                    let field = if self.config.has_console { "console_users" } else { "users" };
+                    welcome[field] = String::from_utf8_lossy(&users.0).into();
                 }
                 serde_json::to_vec(&welcome)
             }
@@ -159,6 +158,7 @@ impl QueryHandler {
             replication: (factors.min, factors.max),
             is_replication_shared: self.roster.settings.borrow().replication.is_some(),
             trusted,
+            removed: self.tables.trust.forgotten().iter().map(ToString::to_string).collect(),
             has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,
             followers: self.roster.running().iter().filter(|peer| !self.roster.is_writer(peer)).count(),

@@ -15,7 +15,7 @@ use cluster_core::{
         rpc::CallError,
         secret_api::{RecipientState, SecretStatus},
     },
-    secret::Fingerprint,
+    secret::{Fingerprint, SecretKind},
     tables::{Invitations, Rows, SecretRotation, Write},
 };
 use cluster_runtime::{blocking, round};
@@ -175,6 +175,44 @@ impl SecretService {
         self.reconcile().await.map(|()| keyring)
     }
 
+    /// Rotates to a new secret, and waits for the running `recipients`.
+    async fn replace(
+        &self,
+        what: &'static str,
+        kind: SecretKind,
+        recipients: BTreeSet<PeerId>,
+        with_followers: bool,
+    ) -> Result<SecretStatus, ApiError> {
+        if self.keyring(what)?.accepted().len() >= MAX_ACCEPTED {
+            let cause = "too many old secrets are still accepted: run `secret retire` first".to_owned();
+            return Err(ApiError::Impossible { what, cause });
+        }
+        let new = ClusterSecret::from_bytes(rand::random()).marked(kind);
+        let after = self.roster.rows().get::<SecretRotation>(&()).map_or(0, |last| last.generation);
+        self.change(move |keyring| keyring.rotate(new, after, recipients, with_followers)).await?;
+        self.finish(what).await?;
+
+        let (began, mut status) = (Instant::now(), self.status().await?);
+        while status.recipients.iter().any(|(.., state)| *state == RecipientState::Pending)
+            && began.elapsed() < INSTALL_LIMIT
+        {
+            sleep(Duration::from_millis(100)).await;
+            status = self.status().await?;
+        }
+        Ok(status)
+    }
+
+    /// Replaces a private secret by one for followers. The peers that are known keep their place. Returns what is left to do.
+    pub(super) async fn rotate_to_public(&self) -> Result<Vec<String>, ApiError> {
+        const WHAT: &str = "make a secret for followers";
+        self.prepare(WHAT).await?;
+        let mut recipients = self.recipients().await?;
+        recipients.extend(self.roster.known_followers());
+        let status = self.replace(WHAT, SecretKind::Public, recipients, false).await?;
+        let all_have_it = status.recipients.iter().all(|(.., state)| *state == RecipientState::Installed);
+        Ok(if all_have_it { self.retire(true).await?.notes } else { status.notes })
+    }
+
     /// Publishes a change of the keyring. If that fails, the job keeps trying.
     async fn finish(&self, what: &'static str) -> Result<(), ApiError> {
         let published = self.reconcile().await;
@@ -229,22 +267,11 @@ impl SecretApi for SecretService {
                 return refuse(
                     "--followers would admit the peers that the last rotation has excluded: run `secret retire` first",
                 );
-            } else if keyring.accepted().len() >= MAX_ACCEPTED {
-                return refuse("too many old secrets are still accepted: run `secret retire` first");
             }
-            let (recipients, new) = (self.recipients().await?, ClusterSecret::from_bytes(rand::random()));
+            let recipients = self.recipients().await?;
             let left_out = self.roster.known_followers().difference(&recipients).count();
-            let after = self.roster.rows().get::<SecretRotation>(&()).map_or(0, |last| last.generation);
-            self.change(move |keyring| keyring.rotate(new, after, recipients, with_followers)).await?;
-            self.finish(WHAT).await?;
-
-            let (began, mut status) = (Instant::now(), self.status().await?);
-            while status.recipients.iter().any(|(.., state)| *state == RecipientState::Pending)
-                && began.elapsed() < INSTALL_LIMIT
-            {
-                sleep(Duration::from_millis(100)).await;
-                status = self.status().await?;
-            }
+            let kind = if with_followers { SecretKind::Public } else { SecretKind::Private };
+            let mut status = self.replace(WHAT, kind, recipients, with_followers).await?;
             status.notes.extend(notes::of_rotation(
                 &self.roster,
                 &self.tables.trust,

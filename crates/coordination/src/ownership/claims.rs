@@ -42,7 +42,7 @@ pub(crate) struct ClaimService {
 }
 
 fn operation(key: PinKey, action: Action, precondition: Precondition) -> Operation {
-    let change = ClaimChange { key, action, rules: Rules::V2 };
+    let change = ClaimChange { key, action, rules: Rules::V3 };
     Operation { precondition, ..Operation::new(OperationKind::Claim(change.into())) }
 }
 
@@ -133,7 +133,10 @@ impl ClaimService {
 
     /// Returns the newest rules that all members of Raft know.
     async fn rules(&self) -> Result<Rules, ApiError> {
-        let members = self.roster.is_raft.then(|| self.roster.members()).into_iter().flatten();
+        if self.roster.all_know_claims_v3() {
+            return Ok(Rules::V3);
+        }
+        let members = self.roster.members().into_iter();
         let known = Vec::from_iter(members.map(|peer| self.roster.has(&peer, Capability::ClaimsV2)));
         let were_used =
             || self.pinset.read(|store| Ok(store.snapshot()?.get(Tree::Meta, read::USES_V2)?.is_some()));

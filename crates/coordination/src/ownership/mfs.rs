@@ -45,6 +45,8 @@ pub struct MfsService {
     pub(crate) local: Arc<LocalFiles>,
 }
 
+pub(crate) use progress::COPIED_WITHIN;
+
 /// An MFS root that is not claimed yet, or lacks copies.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct FreshRoot {
@@ -53,6 +55,9 @@ pub(crate) struct FreshRoot {
     pub(crate) cid: String,
     /// Why copies do not come.
     pub(crate) problem: Option<String>,
+    /// Whether only the changes of the last [`COPIED_WITHIN`] lack copies, and nothing holds those up.
+    #[serde(default)]
+    pub(crate) is_keeping_up: bool,
 }
 
 impl FreshRoot {
@@ -185,8 +190,12 @@ impl LocalFiles {
         let mut roots = Vec::from_iter(systems.iter().filter_map(|(owner, system)| {
             let state = system.state.lock();
             let cid = state.root.as_ref().filter(|root| !is_empty_root(&root.cid))?.cid.to_string();
-            let root =
-                FreshRoot { owner: owner.as_str().to_owned(), cid, problem: state.progress.problem.clone() };
+            let root = FreshRoot {
+                owner: owner.as_str().to_owned(),
+                cid,
+                problem: state.progress.problem.clone(),
+                is_keeping_up: state.progress.is_keeping_up(),
+            };
             Some((root, state.is_settled()))
         }));
         roots.sort_by(|(one, _), (other, _)| one.owner.cmp(&other.owner));

@@ -8,7 +8,7 @@ use crate::pinset_reader::filtered;
 use cluster_core::{
     Pin, PinKey, PinKind, PinKindFilter, StatusFilter, TrackerStatus,
     access::Caller,
-    claims::Claim,
+    claims::{Claim, read},
     pinset::search::{FoundPins, PinSearch},
     ports::{
         BoxFuture, BoxStream, ClaimApi, ClusterApi, PinsetApi, StatusApi,
@@ -21,7 +21,11 @@ use cluster_core::{
     },
 };
 use futures_util::{StreamExt, TryStreamExt, stream};
-use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 #[derive(Clone)]
 pub(super) struct TenantView {
@@ -254,6 +258,22 @@ impl ClaimApi for TenantView {
 
     fn statuses(&self, claims: Vec<Claim>) -> Answer<'_, Vec<GlobalPinStatus>> {
         Box::pin(self.own.statuses(claims, Scope::Cluster))
+    }
+
+    fn unfinished(&self) -> Answer<'_, BTreeSet<PinKey>> {
+        Box::pin(async move {
+            let mut pages = self.own.status.status_all(StatusFilter::unfinished(), Scope::Cluster);
+            let mut unfinished = BTreeSet::new();
+            while let Some(page) = pages.try_next().await? {
+                let owner = self.own.owner.clone();
+                let own = self.own.pinset.view(move |view| {
+                    let claims = page.iter().map(|status| read::shown(view, &status.pin.key(), &owner));
+                    claims.collect::<Result<Vec<_>, _>>()
+                });
+                unfinished.extend(own.await?.into_iter().flatten().map(|claim| claim.pin.key()));
+            }
+            Ok(unfinished)
+        })
     }
 
     fn reserve(&self) -> Box<dyn Reservation> {

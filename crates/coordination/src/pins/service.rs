@@ -62,7 +62,7 @@ impl PinService {
         self.roster.may_write().await?;
         let is_repair = operation.is_repair;
         operation.writers_time = self.roster.writers_time().await;
-        if operation.kind.pin().is_none() && self.roster.all_read_removal_times() {
+        if operation.kind.pin().is_none() && self.roster.all_know_claims_v3() {
             operation.removal_time = self.roster.removal_time();
         }
         self.set_lineage(&mut operation).await?;

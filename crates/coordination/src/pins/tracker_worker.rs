@@ -5,6 +5,7 @@ mod arrived_bytes;
 mod follower_limit;
 mod listing;
 mod requests;
+mod volunteers_pins;
 
 use crate::Informers;
 use cluster_core::{

@@ -53,9 +53,9 @@ impl Roster {
         self.dating_time().max(latest.map(|clock| clock.time(steady_now())).unwrap_or_default())
     }
 
-    /// Returns whether a change may carry [`Roster::removal_time`]. A member of Raft stops at an entry that it cannot read.
-    pub(crate) fn all_read_removal_times(&self) -> bool {
-        let reads = |peer: &PeerId| self.has(peer, Capability::RemovalTime) == Some(true);
+    /// Returns whether a change may use [`Capability::ClaimsV3`]. A member of Raft stops at an entry that it cannot read.
+    pub(crate) fn all_know_claims_v3(&self) -> bool {
+        let reads = |peer: &PeerId| self.has(peer, Capability::ClaimsV3) == Some(true);
         !self.is_raft || self.members().iter().all(reads)
     }
 

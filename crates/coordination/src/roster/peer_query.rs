@@ -22,8 +22,8 @@ pub(crate) const UNKNOWN_QUERY: &str = "the question is unknown";
 pub enum PeerQuery {
     /// Answered with [`PeerSettings`](crate::PeerSettings).
     Settings,
-    /// Has the cluster trust a newcomer. Answered with [`PeerSettings`](crate::PeerSettings), to which a peer with a
-    /// console under HTTPS adds its passwords as `console_users`.
+    /// Has the cluster trust a newcomer. Answered with [`PeerSettings`](crate::PeerSettings), to which a peer adds
+    /// its passwords as `users`, or as `console_users` if it has a console under HTTPS.
     Redeem {
         /// The pass of the invitation.
         pass: [u8; 16],

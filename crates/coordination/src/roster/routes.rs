@@ -1,6 +1,7 @@
 //! How each writer reaches the others (reference/network.md#seeing-the-network).
 
 use super::{Roster, peer_query::PeerQuery};
+use crate::PeerSettings;
 use cluster_core::{
     PeerId,
     peer_state::Reachability,
@@ -73,6 +74,35 @@ impl Roster {
             true => BTreeMap::new(),
             false => ask_routes(self.local, &*self.calls(*peer)).await,
         }
+    }
+
+    /// Finds two peers that stay, and would not reach each other without `relay`.
+    pub(crate) async fn linked_only_by(&self, relay: PeerId) -> Option<(PeerId, PeerId)> {
+        let mut staying = self.staying();
+        staying.retain(|peer| *peer != relay);
+        let links = self.network_health(&staying).await.links;
+        let is_direct = |one: PeerId, other: PeerId| {
+            let route = links.get(&(one, other)).or(links.get(&(other, one)));
+            route.is_some_and(|route| route.state == Reachability::Direct)
+        };
+        let is_through_relay =
+            |route: &Route| route.state == Reachability::Relayed && route.relay == Some(relay);
+        'pairs: for (&(one, other), _) in links.iter().filter(|(_, route)| is_through_relay(route)) {
+            for &third in staying.iter().filter(|third| is_direct(one, **third) && is_direct(other, **third))
+            {
+                if self.would_relay(third).await {
+                    continue 'pairs;
+                }
+            }
+            return Some((one, other));
+        }
+        None
+    }
+
+    async fn would_relay(&self, peer: PeerId) -> bool {
+        let calls = self.calls(peer);
+        let asked = timeout(QUERY_TIMEOUT, PeerQuery::Settings.ask::<PeerSettings>(self.local, &*calls));
+        matches!(asked.await, Ok(Ok(theirs)) if !theirs.follower && !theirs.refuses_to_relay)
     }
 
     /// Asks `peers` for their routes. If the two ends of a link disagree, the worse report counts.

@@ -3,7 +3,7 @@
 use super::{Sharding, tenants::public_options};
 use cluster_core::{
     PinDepth, PinKey, PinOptions,
-    claims::Claim,
+    claims::{self, Claim},
     ports::cluster_api::ApiError,
     shards::{Record, State, read},
 };
@@ -31,8 +31,22 @@ impl Sharding {
         let is_certain = !is_conversion || self.has_every_writer().await;
         if is_recursive && is_certain && self.can_replace_shards(&whole, record).await {
             self.end(record, State::Replaced).await?;
+            if is_conversion {
+                self.finish_conversions(whole.key()).await?;
+            }
         }
         Ok(())
+    }
+
+    /// Every writer has been heard since the conversions of `root`, so the next record of it need not wait for them.
+    async fn finish_conversions(&self, root: PinKey) -> Result<(), ApiError> {
+        let rows = self.pinset.view(move |view| {
+            let mut converted = claims::read::on(view, &root, None)?;
+            converted
+                .retain_mut(|claim| !claim.depends_on_shards() && std::mem::take(&mut claim.was_sharded));
+            claims::read::amendments(view, &converted, &[])
+        });
+        self.tables.amend(rows.await?).await
     }
 
     /// Makes a derived record for the claims that still depend on an `ended` one.

@@ -75,7 +75,12 @@ impl Sharding {
         if let Some((whole, etag)) = self.whole_before_upload(record).await? {
             self.return_to_whole_pin(record, whole, etag).await?;
         } else if let Some(unseen) = self.unseen_pin(record).await? {
-            self.update_unchanged(record, |newest| newest.inheriting_from(&unseen, newest.form())).await?;
+            let (local, now) = (self.roster.local, self.roster.dating_time());
+            let inherit = |newest: &Record| match newest.is_edited_before(&unseen) {
+                true => newest.edited(newest.wish_after(&unseen, newest.form()), local, now),
+                false => newest.inheriting_from(&unseen, newest.form()),
+            };
+            self.update_unchanged(record, inherit).await?;
         }
         Ok(true)
     }
@@ -130,9 +135,11 @@ impl Sharding {
         self.roster.takedowns.check(&pin.cid)?;
         self.check_change(&root.by, Some(&before), &pin)?;
         self.check_has_shards(record).await?;
-        if pin.options != before.options {
-            self.edit(record, Form::Shards, self.check_options(pin.options.clone(), None)?).await?;
-        }
+        let is_changed = pin.options != before.options;
+        let options =
+            if is_changed { self.check_options(pin.options.clone(), None)? } else { before.options };
+        // Also if no option changes: the upload then wins over a concurrent removal.
+        self.edit(record, record.unchanged_form(), options).await?;
         self.claims.pin_service.audit.record_pin(&root.by, "add", &pin);
         Ok(kept)
     }

@@ -205,7 +205,10 @@ impl PinsWithRoots {
         // The job would take the whole pin for one that this request has not seen.
         let _in_request = InRequest::new(sharding, id);
         let record = match current {
-            Some(current) => sharding.edit(&current, Form::Shards, pin.options).await?,
+            Some(current) => {
+                let form = if is_sharded.is_some() { Form::Shards } else { current.unchanged_form() };
+                sharding.edit(&current, form, pin.options).await?
+            }
             None => sharding.begin_split(id, pin).await?,
         };
         Box::pin(sharding.take_over_whole_pin(&record)).await?;

@@ -275,7 +275,11 @@ impl ShardedUpload {
         let before = self.pin_before(uploaded).await?;
         let (pin, kept) = self.pin_after(before.as_ref(), uploaded)?;
         let first_pinned = before.as_ref().and_then(Pin::inherited_creation);
-        let form = if before.is_some() { Form::Shards } else { Form::AsBefore };
+        let form = match self.builder.sharding.operators_root(pin.key()).await? {
+            Some(earlier) => earlier.unchanged_form(),
+            None if before.is_some() => Form::Shards,
+            None => Form::AsBefore,
+        };
         let wish = Wish { form, options: pin.options, first_pinned };
         let record = self.complete_record(pin.cid, layout, wish).await?;
         let stored = record.to_pin().ok_or(ApiError::NotPinned)?;

@@ -1,6 +1,6 @@
 //! Asks one peer about several pins.
 
-use crate::roster::Roster;
+use crate::roster::{REMOVED, Roster};
 use cluster_core::{
     PeerId, PinKey,
     ports::{cluster_api::LocalPinStatus, rpc::CallError},
@@ -64,7 +64,11 @@ impl PinCall {
     pub(crate) async fn ask_absent(self, roster: &Roster, peer: PeerId, keys: Vec<PinKey>) -> Vec<Answer> {
         let count = keys.len();
         let absent = |what: &str| CallError::Failed {
-            message: format!("the peer is down or has left the cluster: {what}"),
+            message: if roster.is_retired() {
+                REMOVED.to_owned()
+            } else {
+                format!("the peer is down or has left the cluster: {what}")
+            },
         };
         let plain = |error| match error {
             // The details are a list of old addresses, which would be repeated for every pin.

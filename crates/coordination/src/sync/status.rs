@@ -17,6 +17,7 @@ use crate::{
 };
 use cluster_core::{
     PeerId, go_duration,
+    keyring::Keyring,
     ports::{Consensus, ConsistencyApi, Network, rpc::CallError},
     shards,
     touch::Touch,
@@ -63,6 +64,8 @@ pub struct SyncStatus {
     pub(crate) network: Arc<dyn Network>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) informers: Informers,
+    /// This peer's secrets.
+    pub keyring: Option<Arc<Keyring>>,
     pub(crate) state: State,
 }
 
@@ -107,6 +110,20 @@ impl SyncStatus {
     /// Says whether this peer has had the chance to learn whom it must no longer trust.
     pub fn may_listen(&self) -> watch::Receiver<bool> {
         self.state.may_listen.subscribe()
+    }
+
+    /// Lists the other writers if this peer is in contact with none of them.
+    pub async fn writers_if_none_is_present(&self) -> Vec<PeerId> {
+        let writers = self.writers().await;
+        let is_heard = |writer: &PeerId| self.roster.state(writer).is_running();
+        if writers.keys().any(is_heard) { Vec::new() } else { writers.into_keys().collect() }
+    }
+
+    /// Notes whether a writer has said that this peer is removed. That cannot come as a row, since nobody talks to such a peer.
+    pub fn note_removal(&self, is_removed: bool) {
+        if !self.roster.was_told_removed.swap(is_removed, Relaxed) && is_removed {
+            tracing::warn!(target: "cluster", "{REMOVED}");
+        }
     }
 
     pub(crate) fn on_joined(&self) {
@@ -174,6 +191,7 @@ impl SyncStatus {
                 answer => answer?,
             };
         let named = awaited.iter().flatten().filter_map(|peer| peer.parse::<PeerId>().ok());
+        let named = named.inspect(|peer| self.tables.trust.introduce(*peer));
         for peer in named.filter(|peer| *peer != self.roster.local && self.roster.is_writer(peer)) {
             self.state.heard_of.lock().insert(peer);
             self.state.touch.lock().on_heard_of(steady_now(), &peer);

@@ -20,12 +20,14 @@ pub struct ClaimChange {
 }
 
 /// The version of the writer's rules. All members of Raft must apply an entry alike, so the old ones stay.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rules {
     /// Those of 0.4.0.
     V1,
     /// Those of ADR 0030.
     V2,
+    /// An owner's pin is its [longest-lived](Claim::shown) request, and the end of one claim deletes no other that has ended.
+    V3,
 }
 
 /// Whether a claim can still be refused.
@@ -80,7 +82,7 @@ impl ClaimChange {
             Action::Put { claim, request, admission } => {
                 let quota = if let Admission::Check(quota) = admission { *quota } else { Quota::default() };
                 let mut row = quota.write(of(1, &claim.owner).optional(*request).optional(claim.size));
-                if self.rules == Rules::V2 {
+                if self.rules >= Rules::V2 {
                     row = row.int(claim.uploaded).byte(claim.has_own_factors.into());
                     row = row.byte((*admission == Admission::Admitted).into());
                 }
@@ -103,7 +105,7 @@ impl ClaimChange {
                 let (request, size) = (from.optional()?, from.optional()?);
                 let mut admission = Admission::Check(Quota::read(&mut from)?);
                 let mut claim = Box::new(Claim { size, ..Claim::new(owner, pin?.clone()) });
-                if rules == Rules::V2 {
+                if rules >= Rules::V2 {
                     (claim.uploaded, claim.has_own_factors) = (from.int()?, from.byte()? != 0);
                     admission = if from.byte()? != 0 { Admission::Admitted } else { admission };
                 }

@@ -16,6 +16,9 @@ pub(super) const FORCED: &str = "the operator of the cluster has removed this co
 /// plain pin does. It wins over [amendments](super::read::amendments), each of which adds at most one.
 pub(super) const UNPIN_STEP: u64 = 32;
 
+/// The same for an upload that leaves an expiry as it is. It wins over an unpin, but not over an edit, which may lift the expiry.
+pub(super) const UPLOAD_STEP: u64 = 2 * UNPIN_STEP;
+
 /// Identifies one of an owner's claims: the CID and [`Claim::request`].
 pub type ClaimId = (Cid, u64);
 
@@ -198,10 +201,17 @@ impl Claim {
         Etag::of(&self.pin.encode())
     }
 
-    /// Picks the claim that an owner sees as its pin of a CID: the newest live one, or else the newest failed one.
+    /// Orders claims by how long they keep their content.
+    pub(super) fn lifetime(&self) -> impl Ord + use<> {
+        (self.pin.options.expire_at.is_none(), self.pin.options.expire_at)
+    }
+
+    /// Picks the claim that an owner sees as its pin of a CID: the newest of the live ones that expire last, or else a failed one.
     pub fn shown<'a>(own: impl IntoIterator<Item = &'a Self>) -> Option<&'a Self> {
         let listed = own.into_iter().filter(|claim| claim.is_listed() && !claim.is_replaced());
-        listed.max_by_key(|claim| (claim.is_live(), claim.is_request(), claim.pin.created, claim.request))
+        listed.max_by_key(|claim| {
+            (claim.is_live(), claim.is_request(), claim.lifetime(), claim.pin.created, claim.request)
+        })
     }
 
     /// Returns the write that stores it, for a store to which nothing else writes.

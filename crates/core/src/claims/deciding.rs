@@ -3,7 +3,7 @@
 
 use super::{
     Action, Admission, Claim, End, Owner, Rules, Source,
-    claim::{FORCED, UNPIN_STEP},
+    claim::{FORCED, UNPIN_STEP, UPLOAD_STEP},
     deriving::{derive, holds, raise},
     index::{Counts, staged_claims},
     plain_pin::PlainPin,
@@ -25,9 +25,12 @@ use crate::{
     tables::{Claims, Row, Rows, Tenants, Version, staged_row, stored},
     tenant::Quota,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-/// The most claims of one owner on one CID, because each change reads them all.
+/// The most claims of one owner on one CID, and the most ended ones, because each change reads them all.
 const MAX_REQUESTS: usize = 100;
 
 /// The most bytes of a tenant's name, metadata and origins. The quota does not count them.
@@ -88,8 +91,18 @@ pub(crate) fn decide(
     let (change, current) = (operation.kind.claim(), setting.before.map(|before| &before.pin));
     let (rules, noted) = (change.map_or(Rules::V1, |change| change.rules), BTreeSet::new());
     let removed_at = setting.now.max(operation.removal_time);
-    let mut draft =
-        Draft { setting, rules, removed_at, claims: stored.clone(), noted, own: None, requested: None };
+    let is_upload = operation.is_upload;
+    let mut draft = Draft {
+        setting,
+        rules,
+        removed_at,
+        is_upload,
+        claims: stored.clone(),
+        noted,
+        own: None,
+        requested: None,
+    };
+    draft.join_operators_rows();
     draft.adopt_operators_pin();
     let (mut is_synced, row) = (setting.author.is_none(), setting.before.map(|before| &before.row[..]));
     let acted = match change.map(|change| &change.action) {
@@ -149,6 +162,7 @@ struct Draft<'a> {
     rules: Rules,
     /// The date of the ends that a user asks for.
     removed_at: UnixMillis,
+    is_upload: bool,
     claims: Vec<Claim>,
     /// The names of those that no client has changed. They keep their time: see [`merge`](super::merge).
     noted: BTreeSet<String>,
@@ -171,17 +185,40 @@ impl Draft<'_> {
     }
 
     fn put_operators(&mut self, pin: Pin) {
-        self.put(Claim::new(Owner::Operator, pin));
+        let request = self.operators_row().map_or(0, |row| row.request);
+        self.put(Claim { request, ..Claim::new(Owner::Operator, pin) });
+    }
+
+    fn operators_row(&self) -> Option<&Claim> {
+        self.claims.iter().find(|claim| claim.is_operators_pin())
+    }
+
+    /// With the Merkle-CRDT, an upload that finds no pin of the operator makes a row with a number of its own, and so overwrites
+    /// none that it has not seen. This leaves one row: the first pin, with what the others add to it.
+    fn join_operators_rows(&mut self) {
+        if self.claims.iter().filter(|claim| claim.is_operators_pin()).count() < 2 {
+            return;
+        }
+        let rows = self.claims.extract_if(.., |claim| claim.is_operators_pin());
+        let (mut live, ended): (Vec<_>, Vec<_>) = rows.partition(Claim::is_live);
+        live.sort_by_key(|row| (row.pin.created_at(), row.request));
+        let joined = live
+            .into_iter()
+            .reduce(|first, later| Claim { pin: first.pin.strengthened_by(&later.pin), ..first });
+        self.claims.extend(joined.or_else(|| ended.into_iter().max_by_key(|row| row.pin.timestamp)));
     }
 
     /// A pin of the operator has no row until a tenant shares it. With the Merkle-CRDT, it may also have lost to a claim that
     /// another peer made at the same time.
     fn adopt_operators_pin(&mut self) {
-        let row = self.claims.iter().find(|claim| claim.is_operators_pin());
+        let row = self.operators_row();
         let Some(plain) = self.plain_pin_beside(row) else { return };
         let mut claim = match row.filter(|row| plain.is_copy_of(row)) {
             Some(row) => row.clone(),
-            None => Claim::new(Owner::Operator, plain.pin.clone()),
+            None => Claim {
+                request: row.map_or(0, |row| row.request),
+                ..Claim::new(Owner::Operator, plain.in_place_of(row))
+            },
         };
         // Otherwise a hidden version would be found again.
         claim.pin.timestamp = claim.pin.timestamp.max(plain.pin.timestamp);
@@ -224,9 +261,11 @@ impl Draft<'_> {
 
     /// Returns the claim that a change is about. Without a number, that is a user's request.
     fn meant<'a>(&'a self, owner: &'a Owner, request: Option<u64>) -> Option<&'a Claim> {
+        let requests = self.of(owner, None).filter(|claim| claim.is_request() && claim.is_listed());
         match request {
             Some(_) => self.of(owner, request).find(|claim| claim.is_listed()),
-            None => Claim::shown(self.of(owner, None).filter(|claim| claim.is_request())),
+            None if self.rules >= Rules::V3 => Claim::shown(requests),
+            None => requests.max_by_key(|claim| (claim.is_live(), claim.pin.created, claim.request)),
         }
     }
 
@@ -244,6 +283,8 @@ impl Draft<'_> {
         (admission, used): (Admission, Counts),
     ) -> Result<(), Rejection> {
         let (owner, now) = (claim.owner.clone(), self.setting.now);
+        let own_row = self.operators_row().filter(|_| claim.is_operators_pin());
+        let request = request.map(|asked| own_row.map_or(asked, |row| row.request));
         let shown = self.meant(&owner, request);
         let replaced = shown.filter(|claim| claim.is_live());
         if shown.is_none() && matches!(operation.precondition, Precondition::IfMatch(_)) {
@@ -269,7 +310,7 @@ impl Draft<'_> {
         if let Admission::Check(quota) = admission {
             self.admit(&claim, replaced.is_none(), quota, used)?;
         }
-        if let Some(old) = replaced.filter(|_| self.rules == Rules::V2).cloned() {
+        if let Some(old) = replaced.filter(|_| self.rules >= Rules::V2).cloned() {
             claim.uploaded = claim.uploaded.max(old.uploaded);
             if old.pin.options.replication == claim.pin.options.replication {
                 claim.has_own_factors = old.has_own_factors;
@@ -319,7 +360,7 @@ impl Draft<'_> {
         Ok(quota.check_bytes(used.bytes, claim.charged().saturating_sub(charged.bytes).max(unknown))?)
     }
 
-    /// The newest of the ended claims can be restored. The others are deleted, and so are those that had failed.
+    /// Ended claims stay, so that they can be restored. Before [`Rules::V3`], only the newest did.
     fn end(
         &mut self,
         owner: &Owner,
@@ -335,14 +376,23 @@ impl Draft<'_> {
         let shown = shown.ok_or(Rejection::NotPinned)?;
         let is_meant = |claim: &Claim| request.map_or(claim.is_request(), |id| id == claim.request);
         // What the cluster retires must not displace what the user can restore.
-        let keeps_requests = self.rules == Rules::V2 && !shown.is_request();
-        self.claims.retain(|claim| {
+        let keeps_requests = self.rules >= Rules::V2 && !shown.is_request();
+        let is_untouched = |claim: &Claim| {
             claim.owner != *owner
                 || ((claim.is_listed() || claim.is_operators_pin()) && !is_meant(claim))
                 || (keeps_requests && claim.is_request())
-        });
+        };
+        let mut others = Vec::from_iter(self.claims.extract_if(.., |claim| !is_untouched(claim)));
+        let end = End { at, failure: None };
+        if self.rules >= Rules::V3 {
+            others.retain(|claim| claim.request != shown.request && claim.failure().is_none());
+            others.sort_by_cached_key(|claim| Reverse(claim.end.as_ref().map_or(at, |end| end.at)));
+            for claim in others.into_iter().take(MAX_REQUESTS) {
+                self.claims.push(Claim { end: claim.end.or_else(|| Some(end.clone())), ..claim });
+            }
+        }
         self.own = Some(shown.pin.clone());
-        self.claims.push(Claim { end: Some(End { at, failure: None }), ..shown });
+        self.claims.push(Claim { end: Some(end), ..shown });
         Ok(())
     }
 
@@ -455,15 +505,22 @@ impl Draft<'_> {
     ) -> Result<Option<(u64, PeerId)>, StoreError> {
         let name = claim.name();
         let is_users = claim.is_request() && claim.owner.shard_record().is_none();
+        let may_be_concurrent = is_users && self.setting.author.is_some();
         let step = if self.noted.contains(&name) {
             0
-        } else if is_unpinned && is_users && self.setting.author.is_some() {
+        } else if may_be_concurrent && is_unpinned {
             UNPIN_STEP
+        } else if may_be_concurrent && self.is_upload && claim.pin.options.expire_at.is_some() {
+            UPLOAD_STEP
         } else {
             return Ok(None);
         };
-        let old =
+        let mut old =
             crate::tables::staged_version(self.setting.staged, &name)?.filter(|old| !old.val.is_empty());
+        if step == UPLOAD_STEP {
+            let is_repeated = |old: Claim| old.is_live() && !claim.pin.is_weakened_by(&old.pin);
+            old.take_if(|old| !Claim::decode(&old.val).is_some_and(is_repeated));
+        }
         Ok(old.map(|Version { marker: (time, author), .. }| (time.saturating_add(step), author)))
     }
 }

@@ -88,6 +88,12 @@ pub enum Mismatch {
 
 /// Compares a pin with all claims on its CID.
 pub fn mismatch(pin: Option<&Pin>, claims: &[Claim], now: UnixMillis) -> Option<Mismatch> {
+    // The pin follows only one of them until they are joined.
+    if claims.iter().filter(|claim| claim.is_operators_pin()).count() > 1
+        && claims.iter().any(|claim| holds(claim, now))
+    {
+        return Some(Mismatch::TooLittle);
+    }
     let has_leftover = |claim: &Claim| match claim.is_operators_pin() {
         true if pin.is_none_or(|pin| !pin.is_claimed) => true,
         _ => claim.is_live() && !holds(claim, now),

@@ -77,7 +77,7 @@ pub fn find(
     // What the caller has requested itself has the name and the options that it expects.
     let best = found.into_iter().max_by_key(|Ended { claim, at, is_listed }| {
         let is_own = claim.owner == *caller && !claim.pin.is_claimed;
-        (*is_listed, is_own, claim.is_request(), *at)
+        (*is_listed, is_own, claim.is_request(), *at, claim.lifetime())
     });
     Ok(best.map(|best| Ended { at: latest_loss.unwrap_or(best.at), ..best }))
 }

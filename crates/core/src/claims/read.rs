@@ -275,7 +275,10 @@ pub fn amendments(view: &dyn Snapshot, changed: &[Claim], deleted: &[Claim]) -> 
             continue;
         };
         // Sizes and deletions win a tie, but new options do not.
-        let step = u64::from(Claim::decode(&old).is_some_and(|old| old.pin != claim.pin));
+        let step = u64::from(
+            Claim::decode(&old)
+                .is_some_and(|old| old.pin != claim.pin || old.was_sharded != claim.was_sharded),
+        );
         rows.push((claim.name(), Version { val, marker: (time.saturating_add(step), author) }));
     }
     Ok(rows.into_iter().collect())

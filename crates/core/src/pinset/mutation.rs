@@ -78,6 +78,8 @@ pub struct Mutation<'a> {
     pub(super) newly_queued: &'a mut NewlyQueued,
     /// Time of the change.
     pub now: UnixMillis,
+    /// The date of a removal. It is later than `now` if the clock of the peer that was asked is.
+    pub(super) removed_at: UnixMillis,
 }
 
 /// The previous version of a pin that is being changed, both raw and decoded.

@@ -46,7 +46,7 @@ pub(crate) fn of_derived(
             ranked.push(*peer);
         }
     }
-    let action = change.filter(|change| change.rules == Rules::V2).map(|change| &change.action);
+    let action = change.filter(|change| change.rules >= Rules::V2).map(|change| &change.action);
     let (mut policy, mut kept) = (factors.policy()?, &pin.allocations[..]);
     if let ReplicationPolicy::Between { min, .. } = &mut policy {
         // Only a new request is refused for a lack of peers. Otherwise the planner adds the missing copies later.

@@ -82,7 +82,7 @@ impl Mutation<'_> {
         if before.pin.kind != PinKind::Data {
             return Ok(());
         }
-        let now = removal_time(self.staged.committed(), self.now)?;
+        let now = removal_time(self.staged.committed(), self.removed_at)?;
         if !before.pin.is_claimed {
             put(self.staged, key, before.value(), now);
             return Ok(());

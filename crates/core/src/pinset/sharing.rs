@@ -7,17 +7,51 @@ use super::{
 use crate::{
     Pin, PinKey,
     follower_share::Seed,
-    ports::datastore::{Snapshot, StoreError, Tree},
+    ports::datastore::{Batch, Snapshot, StoreError, Tree},
     tables::{Collaborative, Table},
 };
 
 /// Key of the row in [`Tree::Meta`] that a follower has while its tracker rows are those of a share.
 pub const SHARE_KEY: &[u8] = b"follower-share";
 
-/// Returns the key of the row in [`Tree::Meta`] that keeps a follower from unpinning what may be the volunteer's own pin. It is
-/// written when the pin is queued, and deleted once Kubo is known to lack the pin.
-pub fn own_pin_key(key: &PinKey) -> Vec<u8> {
+/// Returns the key of the row in [`Tree::Meta`] with the [`PinClaim`] of a CID.
+fn own_pin_key(key: &PinKey) -> Vec<u8> {
     [b"follower-own-pin/", key.as_bytes()].concat()
+}
+
+/// Whether a follower may remove a pin from the Kubo that it shares with its volunteer. The numbers are stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PinClaim {
+    /// Kubo lacked the pin before the follower made it. This has no row.
+    Clusters = 0,
+    /// The volunteer may have pinned it first. Each pin begins so.
+    Volunteers = 1,
+    /// It is the cluster's for as long as it has the follower's name.
+    ClustersWhileNamed = 2,
+}
+
+impl PinClaim {
+    /// Reads the claim on the pin of `key`.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn read(view: &dyn Snapshot, key: &PinKey) -> Result<Self, StoreError> {
+        Ok(match view.get(Tree::Meta, &own_pin_key(key))? {
+            None => Self::Clusters,
+            Some(row) if row == [Self::ClustersWhileNamed as u8] => Self::ClustersWhileNamed,
+            Some(_) => Self::Volunteers,
+        })
+    }
+
+    /// Returns the write that stores it for `key`.
+    pub fn to_batch(self, key: &PinKey) -> Batch {
+        let mut batch = Batch::new();
+        match self {
+            Self::Clusters => batch.delete(Tree::Meta, own_pin_key(key)),
+            other => batch.put(Tree::Meta, own_pin_key(key), vec![other as u8]),
+        };
+        batch
+    }
 }
 
 /// Returns the key of the row in [`Tree::Meta`] with the hash by which a follower ranks a pin that `pin update` has made.
@@ -85,7 +119,7 @@ impl Mutation<'_> {
         Ok(())
     }
 
-    /// Maintains the row of [`own_pin_key`] when a tracker row changes its state.
+    /// Maintains the [`PinClaim`] when a tracker row changes its state.
     pub(super) fn guard_own_pin(
         &mut self,
         key: &PinKey,
@@ -93,7 +127,7 @@ impl Mutation<'_> {
         new: Option<TrackedState>,
     ) {
         match [old, new].map(|state| self.shares_kubo && state.is_some_and(TrackedState::may_hold)) {
-            [false, true] => self.staged.put(Tree::Meta, own_pin_key(key), vec![1]),
+            [false, true] => self.staged.put(Tree::Meta, own_pin_key(key), vec![PinClaim::Volunteers as u8]),
             [true, false] => self.staged.delete(Tree::Meta, own_pin_key(key)),
             _ => {}
         }

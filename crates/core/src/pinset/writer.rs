@@ -263,6 +263,7 @@ impl<B: Backend> Writer<B> {
                 signals: &mut self.signals,
                 newly_queued: &mut self.newly_queued,
                 now,
+                removed_at: now,
             },
             &mut self.backend,
         )

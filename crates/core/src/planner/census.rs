@@ -11,6 +11,8 @@ pub struct Census {
     pub below_minimum: u64,
     /// Pins whose content the cluster has never had. No other figure counts them.
     pub never_arrived: u64,
+    /// Those of the pins without a copy that are new, and whose holders are fetching them.
+    pub arriving: u64,
     /// The pins by the number of their living copies. The last entry also has those with more.
     by_copies: [u64; 32],
     /// The fewest copies of any state that is no pin.

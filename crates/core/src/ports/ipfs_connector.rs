@@ -54,6 +54,17 @@ impl IpfsPinStatus {
     }
 }
 
+/// Who has last pinned a CID on a daemon that a follower shares with its volunteer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PinAuthor {
+    /// It is not pinned.
+    Nobody,
+    /// The pin has this peer's name.
+    ThisPeer,
+    /// It has another name or none, or the daemon does not tell.
+    Unknown,
+}
+
 /// One entry of the daemon's list of pins.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IpfsPin {
@@ -195,6 +206,11 @@ pub trait IpfsConnector: ContentBlocks {
 
     /// Queries a CID's pin status with a single `pin/ls`, restricted to the pin type that `depth` requires.
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>>;
+
+    /// Finds out who has last pinned a CID.
+    fn pin_author(&self, _cid: Cid) -> BoxFuture<'_, Result<PinAuthor, IpfsError>> {
+        Box::pin(std::future::ready(Ok(PinAuthor::Unknown)))
+    }
 
     /// Returns those of `pins` that the daemon holds. The answer rests on its disk, not only on its list of pins. Kubo is
     /// asked for many at a time.

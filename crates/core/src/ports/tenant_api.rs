@@ -99,6 +99,9 @@ pub trait ClaimApi: Send + Sync + 'static {
     /// Asks the peers for the status of each claim. Answers in the same order.
     fn statuses(&self, claims: Vec<Claim>) -> Answer<'_, Vec<GlobalPinStatus>>;
 
+    /// Lists the CIDs of the claims that some holder has not pinned, or does not answer for.
+    fn unfinished(&self) -> Answer<'_, std::collections::BTreeSet<PinKey>>;
+
     /// Begins to count an upload that goes past the peer, straight to its IPFS daemon.
     fn reserve(&self) -> Box<dyn Reservation>;
 }

@@ -129,7 +129,7 @@ pub fn operators_factors(
     Ok(current(view, root)?.map(|record| Wanted::of(&record, &versions).factors))
 }
 
-/// Reads a pin of the operator that `record` would weaken, although its wish was made without knowledge of that pin: on a peer
+/// Reads a pin of the operator that `record` would weaken or rename, although its wish was made without knowledge of that pin: on a peer
 /// that was behind.
 pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<Pin>, StoreError> {
     let Some(own) = record.to_pin().filter(|_| !record.is_derived) else { return Ok(None) };
@@ -137,18 +137,25 @@ pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<
     let whole = claims::read::own_pin(view, &own.key(), &Owner::Operator)?.map(|(pin, _)| pin);
     let whole =
         whole.filter(|pin| knew_of_none || (record.intent.has_ended_whole_pin() && !is_imported(pin)));
-    // The pin that a conversion has made loses with its wish, unless somebody has strengthened it since.
+    // The pin that a conversion has made loses with its wish, unless somebody has edited it since.
     let is_of_lost_conversion = |pin: &Pin| {
         let asks_as_much =
             |options: &PinOptions| !pin.is_weakened_by(&Pin { options: options.clone(), ..own.clone() });
         record.intent.lost_conversions().any(asks_as_much)
     };
-    let whole = whole.filter(|pin| !is_of_lost_conversion(pin));
+    let whole = whole.filter(|pin| record.is_edited_before(pin) || !is_of_lost_conversion(pin));
     let mut older = of_root(view, &own.key())?;
     older.retain(|other| other.is_live() && !other.is_derived && record.is_later_than(other));
-    older.retain(|other| knew_of_none || other.intent.edited() > record.intent.edited());
+    // A wish takes the time of creation from the pin that its author knew.
+    let was_known = |other: &Record| !knew_of_none && other.pin_created() == record.pin_created();
+    older.retain(|other| !was_known(other) || other.intent.edited() > record.intent.edited());
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
-    Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && other.is_weakened_by(&own)))
+    let has_later_labels = |other: &Pin| {
+        let PinOptions { name, metadata, .. } = &other.options;
+        record.is_edited_before(other) && (name, metadata) != (&own.options.name, &own.options.metadata)
+    };
+    let is_overruled = |other: &Pin| other.is_weakened_by(&own) || has_later_labels(other);
+    Ok(others.into_iter().find(|other| other.depth != PinDepth::DIRECT && is_overruled(other)))
 }
 
 /// Reads the operator's whole pin of the root, if it is older than the upload that has made `record` without knowing it.

@@ -161,9 +161,19 @@ impl Record {
     /// unless the `form` is a greater one.
     #[must_use]
     pub fn inheriting_from(&self, unseen: &Pin, form: Form) -> Self {
+        self.amended(|wish| *wish = self.wish_after(unseen, form))
+    }
+
+    /// Returns the wish with the labels of the `unseen` pin, and the stronger options of both.
+    pub fn wish_after(&self, unseen: &Pin, form: Form) -> Wish {
         let kept = unseen.strengthened_by(&self.pin_of(unseen.cid));
-        let inherited = self.wish_for(form, kept.options);
-        self.amended(|wish| *wish = Wish { first_pinned: Some(unseen.created_at()), ..inherited })
+        Wish { first_pinned: Some(unseen.created_at()), ..self.wish_for(form, kept.options) }
+    }
+
+    /// Returns whether `whole` is this record's pin in the other form, with an edit that is later than the wish.
+    pub fn is_edited_before(&self, whole: &Pin) -> bool {
+        let is_same_pin = whole.kind == PinKind::Data && whole.created_at() == self.pin_created();
+        is_same_pin && whole.timestamp > Some(self.edited_at().seconds())
     }
 
     fn amended(&self, change: impl FnOnce(&mut Wish)) -> Self {
@@ -188,6 +198,11 @@ impl Record {
     /// Returns the form of the last wish.
     pub fn form(&self) -> Form {
         self.last_wish().form
+    }
+
+    /// Returns the form of a change that leaves the root in shards without asking for that.
+    pub fn unchanged_form(&self) -> Form {
+        if self.form() == Form::AsBefore { Form::AsBefore } else { Form::Shards }
     }
 
     pub(super) fn last_wish(&self) -> Wish {
@@ -263,7 +278,7 @@ impl Record {
         Some(self.pin_of(self.root?))
     }
 
-    fn pin_created(&self) -> UnixNanos {
+    pub(super) fn pin_created(&self) -> UnixNanos {
         self.first_pinned.unwrap_or(UnixNanos::from_millis(self.created))
     }
 

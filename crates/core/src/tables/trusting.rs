@@ -2,8 +2,9 @@
 
 use super::{Collaborative, OnlyListedTrusted, Retired, Row, Rows, Spec, Table, Trusted, rows::name_of};
 use crate::{
-    PeerId,
+    ClusterSecret, PeerId,
     pinset::{RowReader, RowWriter},
+    secret::SecretKind,
 };
 use libp2p_identity::{Keypair, PublicKey};
 
@@ -95,6 +96,14 @@ impl Rows {
             self.0.range(prefix.to_owned()..).take_while(move |(name, _)| name.starts_with(prefix))
         };
         tables.into_iter().flat_map(of).map(|(name, version)| (name.clone(), version.clone())).collect()
+    }
+
+    /// Returns whether followers are given `secret`. For one without a kind, only the restriction tells that.
+    pub fn publishes(&self, secret: &ClusterSecret) -> bool {
+        match secret.kind() {
+            Some(kind) => kind == SecretKind::Public,
+            None => self.get::<OnlyListedTrusted>(&()) == Some(Restriction::Confirmed),
+        }
     }
 
     /// Lists the peers that are [`Trusted`] and not [`Retired`].

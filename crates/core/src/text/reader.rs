@@ -1,95 +1,60 @@
 //! Decodes a text piece by piece, so that the whole text need not fit into memory.
 
-use super::{NotText, encoding::Encoding, line_ends, recognise};
+use super::NotText;
+use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
 use std::io::{self, Read};
 
-/// Bytes read at a time.
-const CHUNK: usize = 64 * 1024;
+/// Turns UTF-16 into UTF-8, and drops a byte-order mark. Other bytes pass unchanged.
+pub(super) fn to_utf8<R: Read>(input: R) -> DecodeReaderBytes<R, Vec<u8>> {
+    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
+}
 
-/// Bytes needed to recognise the encoding.
-const START: usize = 4;
+/// Finds the first line that is no text.
+#[derive(Debug, Default)]
+pub(super) struct Checker {
+    line_ends: u64,
+    /// The beginning of a character that the next piece ends.
+    unfinished: Vec<u8>,
+}
 
-/// A streaming version of [`decode`](super::decode): converts any supported encoding to UTF-8 in constant memory. On
-/// invalid input, yields the valid prefix first and then the error.
+impl Checker {
+    pub(super) fn check(&mut self, piece: &[u8], is_last: bool) -> Result<(), NotText> {
+        self.unfinished.extend_from_slice(piece);
+        let bytes = &self.unfinished;
+        let line_ends = |end: usize| bytes[..end].iter().map(|byte| u64::from(*byte == b'\n')).sum::<u64>();
+        let line_at = |place| self.line_ends + line_ends(place) + 1;
+        if let Some(place) = bytes.iter().position(|byte| *byte == 0) {
+            return Err(NotText::Nul { line: line_at(place) });
+        }
+        let checked = match str::from_utf8(bytes) {
+            Ok(_) => bytes.len(),
+            Err(error) if error.error_len().is_none() && !is_last => error.valid_up_to(),
+            Err(error) => return Err(NotText::CodePage { line: line_at(error.valid_up_to()) }),
+        };
+        self.line_ends += line_ends(checked);
+        self.unfinished.drain(..checked);
+        Ok(())
+    }
+}
+
+/// A streaming version of [`decode`](super::decode). A read fails with [`NotText`].
+#[derive(Debug)]
 pub struct TextReader<R> {
-    input: R,
-    encoding: Option<Encoding>,
-    /// The input buffer. `raw[..filled]` has been read but not decoded yet.
-    raw: Vec<u8>,
-    filled: usize,
-    /// The decoded text. `text[..given]` has already been returned to the caller.
-    text: Vec<u8>,
-    given: usize,
-    lines: u64,
-    end: Option<Result<(), NotText>>,
+    input: DecodeReaderBytes<R, Vec<u8>>,
+    checker: Checker,
 }
 
 impl<R: Read> TextReader<R> {
     /// Creates a reader that decodes `input` to UTF-8.
     pub fn new(input: R) -> Self {
-        let (raw, text) = (vec![0; CHUNK], Vec::new());
-        Self { input, encoding: None, raw, filled: 0, text, given: 0, lines: 0, end: None }
-    }
-
-    /// Reads and decodes one chunk of input.
-    fn fill(&mut self) -> io::Result<()> {
-        let count = self.input.read(&mut self.raw[self.filled..])?;
-        self.filled += count;
-        let is_last = count == 0;
-        if self.encoding.is_none() && self.filled < START && !is_last {
-            return Ok(());
-        }
-        if let Err(error) = self.decode(is_last) {
-            self.end = Some(Err(error));
-        } else if is_last {
-            self.end = Some(Ok(()));
-        }
-        Ok(())
-    }
-
-    fn decode(&mut self, is_last: bool) -> Result<(), NotText> {
-        let mut begin = 0;
-        let encoding = match self.encoding {
-            Some(encoding) => encoding,
-            None => {
-                let (encoding, mark) = recognise(&self.raw[..self.filled])?;
-                begin = mark;
-                *self.encoding.insert(encoding)
-            }
-        };
-        self.text.clear();
-        self.given = 0;
-        let result = encoding.decode(&self.raw[begin..self.filled], is_last, &mut self.text);
-        self.lines += line_ends(&self.text);
-        match result {
-            Ok(taken) => {
-                self.raw.copy_within(begin + taken..self.filled, 0);
-                self.filled -= begin + taken;
-                Ok(())
-            }
-            Err(_) if encoding == Encoding::Utf8 => Err(NotText::CodePage { line: self.lines + 1 }),
-            Err(_) => Err(NotText::DamagedUtf16),
-        }
+        Self { input: to_utf8(input), checker: Checker::default() }
     }
 }
 
 impl<R: Read> Read for TextReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.given == self.text.len() {
-            match self.end {
-                None => self.fill()?,
-                Some(Ok(())) => return Ok(0),
-                Some(Err(error)) => return Err(io::Error::new(io::ErrorKind::InvalidData, error)),
-            }
-        }
-        let count = (&self.text[self.given..]).read(buffer)?;
-        self.given += count;
-        Ok(count)
-    }
-}
-
-impl<R> std::fmt::Debug for TextReader<R> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("TextReader").field("lines", &self.lines).finish_non_exhaustive()
+        let count = self.input.read(buffer)?;
+        let checked = self.checker.check(&buffer[..count], count == 0 && !buffer.is_empty());
+        checked.map(|()| count).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
     }
 }

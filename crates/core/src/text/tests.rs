@@ -1,5 +1,4 @@
 use super::*;
-use std::io::{self, Read};
 
 const TEXT: &str = "{\n\"name\": \"Zoë 🦀\"\n}";
 
@@ -22,7 +21,7 @@ fn streamed(input: impl Read) -> (String, Option<NotText>) {
     let mut bytes = Vec::new();
     let error = TextReader::new(input).read_to_end(&mut bytes).err();
     let error = error.map(|error| *error.get_ref().unwrap().downcast_ref::<NotText>().unwrap());
-    (String::from_utf8(bytes).unwrap(), error)
+    (String::from_utf8_lossy_owned(bytes), error)
 }
 
 #[test]
@@ -33,8 +32,6 @@ fn every_supported_encoding_gives_the_same_text() {
         marked.as_bytes().to_vec(),
         utf16(&marked, u16::to_le_bytes),
         utf16(&marked, u16::to_be_bytes),
-        utf16(TEXT, u16::to_le_bytes),
-        utf16(TEXT, u16::to_be_bytes),
     ] {
         assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:?}");
         assert_eq!(streamed(&bytes[..]), (TEXT.to_owned(), None), "{bytes:?}");
@@ -49,22 +46,16 @@ fn every_supported_encoding_gives_the_same_text() {
 #[test]
 fn unsupported_encodings_are_refused() {
     let utf32 = |order: fn(u32) -> [u8; 4]| TEXT.chars().flat_map(|c| order(c.into())).collect::<Vec<u8>>();
-    let mut half = utf16(TEXT, u16::to_le_bytes);
-    half.pop();
     for (bytes, expected) in [
         (b"{\n\"name\": \"Zo\xeb\"\n}".to_vec(), NotText::CodePage { line: 2 }),
         (b"Zo\xeb".to_vec(), NotText::CodePage { line: 1 }),
-        (utf32(u32::to_le_bytes), NotText::Utf32),
-        (utf32(u32::to_be_bytes), NotText::Utf32),
-        (half, NotText::DamagedUtf16),
-        (b"\x1f\x8b\x08\x00".to_vec(), NotText::Gzip),
+        (utf32(u32::to_le_bytes), NotText::Nul { line: 1 }),
+        (utf16(TEXT, u16::to_le_bytes), NotText::Nul { line: 1 }),
     ] {
         assert_eq!(decode(&bytes), Err(expected));
         assert_eq!(streamed(&bytes[..]).1, Some(expected));
         assert_eq!(streamed(Slow(&bytes)).1, Some(expected));
     }
-    // The text before the invalid byte is still returned.
-    assert_eq!(streamed(&b"one\ntwo\xeb"[..]).0, "one\ntwo");
 }
 
 #[test]
@@ -76,7 +67,7 @@ fn utf_16_that_was_appended_to_utf_8_is_refused() {
 #[test]
 fn a_text_of_many_chunks_is_whole() {
     let long = "Zoë 🦀\n".repeat(50_000);
-    for bytes in [long.as_bytes().to_vec(), utf16(&long, u16::to_le_bytes)] {
+    for bytes in [long.as_bytes().to_vec(), utf16(&format!("\u{feff}{long}"), u16::to_le_bytes)] {
         let (text, error) = streamed(&bytes[..]);
         assert!(error.is_none() && text == long);
     }

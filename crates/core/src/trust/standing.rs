@@ -15,6 +15,8 @@ pub enum Standing {
     KnownAtOpening,
     /// `trusted_peers` is `*`, or the consensus is Raft, and the cluster is not restricted.
     HasSecret,
+    /// It has only the secret, and this peer has never seen it, and may have missed a rotation.
+    Stranger,
     /// It was removed with `peers rm --forget`.
     Removed,
     /// Nothing makes it trusted.
@@ -24,7 +26,7 @@ pub enum Standing {
 impl Standing {
     /// Returns whether such a peer is trusted.
     pub fn is_trusted(self) -> bool {
-        !matches!(self, Self::Removed | Self::Unlisted)
+        !matches!(self, Self::Stranger | Self::Removed | Self::Unlisted)
     }
 
     /// Returns its name in the API.
@@ -41,6 +43,11 @@ impl Standing {
                 ("known-at-opening", "it was a writer when the cluster was opened to followers")
             }
             Self::HasSecret => ("has-secret", "it has the cluster secret"),
+            Self::Stranger => (
+                "stranger",
+                "it is new to this peer, which may have missed a rotation of the secret. Start the writers that are off, remove \
+                 them with `peers rm --forget`, or use `peers invite`",
+            ),
             Self::Removed => ("removed", "it was removed with `peers rm --forget`"),
             Self::Unlisted => ("unlisted", "it was not invited, and trusted_peers does not name it"),
         }

@@ -5,6 +5,7 @@ use cluster_config::{
     Config, ConfigFiles, Conversion, ConvertError, Converted, Environment, KeyChange, KeyError, Report,
     is_secret_key,
 };
+use cluster_core::text::TextReader;
 use cluster_runtime::{NewFile, PRIVATE, keep_copy_if_changed};
 use std::{
     io::{self, Read, Write},
@@ -109,10 +110,11 @@ fn set(base: &Path, words: &[String], environment: &Environment) -> Result<(), K
     match Vec::from_iter(pairs.iter().filter(|(_, value)| *value == "-"))[..] {
         [] => {}
         [(key, _)] => {
-            let read = io::stdin().read_to_string(&mut input);
-            read.ok()
-                .filter(|_| !input.trim().is_empty())
-                .ok_or_else(|| refused(key, "standard input has no value"))?;
+            let read = TextReader::new(io::stdin()).read_to_string(&mut input);
+            read.map_err(|error| refused(key, &error.to_string()))?;
+            if input.trim().is_empty() {
+                return Err(refused(key, "standard input has no value"));
+            }
         }
         _ => return Err(refused("the arguments", "only one value can come from standard input")),
     }

@@ -53,6 +53,7 @@ pub(super) struct Assembly {
     pub(super) ipfs: Arc<dyn IpfsConnector>,
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
+    pub(super) shown_migration: Option<Arc<super::shown_migration::ShownMigration>>,
     pub(super) https: Option<Https>,
     reader: Arc<ContentReader>,
     /// The gateways outside the cluster.
@@ -109,6 +110,8 @@ impl Assembly {
         let (trust, keyring) = (Arc::new(trust), keyring.map(Arc::new));
 
         let opened = OpenedState::open_for_start(prepared, bootstrap.beside_go, bootstrap.names_another(id))?;
+        cluster_runtime::keep_folder_private(&prepared.base);
+        cluster_runtime::keep_folder_private(&opened.path);
         // Before the first connection, so that a follower is not trusted even for a moment.
         let rows = opened.store.snapshot().and_then(|view| stored::small_tables(&*view));
         let (rows, takedowns) =
@@ -154,7 +157,7 @@ impl Assembly {
             new_store::note_unused_folder(&*opened.store).map_err(cluster_admin::StateError::from)?;
         }
         let content =
-            OpenedContent::open(prepared, &*opened.store, denylists.denylist(), gateways, &registry).await?;
+            OpenedContent::open(prepared, &opened.store, denylists.denylist(), gateways, &registry).await?;
         // A follower gives no verdict, and has no state of its own to lose.
         if !config.cluster.follower_mode {
             new_store::classify(&*opened.store, content.node.as_ref(), last_run)
@@ -248,6 +251,7 @@ impl Assembly {
             ipfs,
             node: content.node,
             public: content.public,
+            shown_migration: content.shown_migration,
             https,
             reader,
             gateways: content.gateways,

@@ -91,6 +91,13 @@ impl Assembly {
         jobs.run_until_stop("tables", OnEnd::Stop, self.peer.tables.clone().keep_up());
         jobs.run_until_stop("contact", OnEnd::Stop, self.peer.sync_status.clone().watch());
         jobs.run_until_stop("secret", OnEnd::Stop, self.peer.secrets.clone().run());
+        let removal = super::removal_watch::RemovalWatch {
+            local: prepared.identity.id(),
+            peer: self.peer.clone(),
+            network: self.swarm.network(),
+            keyring: self.peer.sync_status.keyring.clone(),
+        };
+        jobs.run_until_stop("removal watch", OnEnd::Stop, removal.run());
         let settings =
             super::shared_settings::follow(prepared, self.node.clone(), self.peer.settings.watch());
         jobs.run_until_stop("settings", OnEnd::Stop, settings);
@@ -135,6 +142,9 @@ impl Assembly {
                 interval: config.cluster.peer_watch_interval,
             };
             jobs.run_until_stop("ipfs swarms", OnEnd::Stop, swarms.run());
+        }
+        if let Some(migration) = self.shown_migration.clone() {
+            jobs.run_until_stop("shown blocks", OnEnd::Nothing, migration.run());
         }
         jobs.run_until_stop("names", OnEnd::Stop, self.peer.naming.clone().run());
         jobs.run_until_stop("denylists", OnEnd::Stop, self.denylists.clone().watch());

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 type Read = fn(&ContentHealth) -> u64;
 
-const GAUGES: [(&str, &str, Read); 13] = [
+const GAUGES: [(&str, &str, Read); 14] = [
     ("pins_at_factor", "Pins with all the living copies that they should have", |health| {
         health.census.at_factor
     }),
@@ -21,6 +21,9 @@ const GAUGES: [(&str, &str, Read); 13] = [
     }),
     ("pins_single_copy", "Pins with exactly one living copy", |health| health.census.single_copy()),
     ("pins_no_copy", "Pins without a living copy", |health| health.census.no_copy()),
+    ("pins_arriving", "Pins without a living copy that are new, and being fetched", |health| {
+        health.census.arriving
+    }),
     ("pins_never_arrived", "Pins of tenants whose content the cluster has never had", |health| {
         health.census.never_arrived
     }),

@@ -31,6 +31,10 @@ impl Inputs {
         let trust = TrustFiles::of(base).open(id, config, bootstrap);
         let keyring = KeyringFile::of(base).open(config.cluster.secret.as_ref());
         let access = trust.and_then(|trust| Ok((trust, keyring?))).map_err(DaemonError::from);
+        let access = access.and_then(|(trust, keyring)| match config.consensus.raft() {
+            Some(_) if trust.is_restricted() => Err(cluster_admin::StateError::PublicSecret.into()),
+            _ => Ok((trust, keyring)),
+        });
         let own = base.join(&config.cluster.denylist_folder);
         let denylists = DenylistFolders::open(&own, DenylistFolders::of_kubo()).map_err(DaemonError::from);
         let urls = config.embedded.iter().flat_map(|embedded| &embedded.gateways);

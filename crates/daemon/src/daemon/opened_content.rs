@@ -1,11 +1,16 @@
 //! A running peer's Kubo or embedded node, and its ties to the other peers.
 
-use super::{DaemonError, names::PublicRecords, node_metrics, public::Public};
+use super::{
+    DaemonError, names::PublicRecords, node_metrics, public::Public, shown_migration::ShownMigration,
+};
 use cluster_admin::content;
 use cluster_blockstore::Node;
 use cluster_config::Prepared;
-use cluster_core::ports::{ContentSource, IpfsConnector, RecordRouting};
-use cluster_fetch::{ContentPeers, ContentReader, FetchingConnector, LocalSource, ReaderConfig, Strangers};
+use cluster_core::ports::{ContentSource, Datastore, IpfsConnector, RecordRouting};
+use cluster_core::shown_blocks::ShownBlocks;
+use cluster_fetch::{
+    ContentPeers, ContentReader, FetchingConnector, LocalSource, ReaderConfig, Strangers, VolunteerSource,
+};
 use cluster_ipns::Denylist;
 use cluster_kubo::KuboMetrics;
 use cluster_net::{Readers, Swarm, Trusted};
@@ -14,6 +19,9 @@ use std::{io::ErrorKind, path::Path, sync::Arc};
 
 pub(super) struct OpenedContent {
     own: Arc<dyn IpfsConnector>,
+    /// Set for a volunteer with Kubo.
+    shown: Option<ShownBlocks>,
+    pub(super) shown_migration: Option<Arc<ShownMigration>>,
     pub(super) node: Option<Node>,
     pub(super) public: Option<Public>,
     pub(super) records: Option<Arc<dyn RecordRouting>>,
@@ -23,22 +31,15 @@ pub(super) struct OpenedContent {
 impl OpenedContent {
     pub(super) async fn open(
         prepared: &Prepared,
-        store: &dyn cluster_core::ports::Datastore,
+        store: &Arc<dyn Datastore>,
         denylist: Denylist,
         gateways: Vec<Arc<dyn ContentSource>>,
         registry: &Registry,
     ) -> Result<Self, DaemonError> {
         let Some(embedded) = &prepared.config.embedded else {
-            let kubo = Arc::new(
-                content::kubo(prepared)?
-                    .with_takedowns(prepared.base.join(super::kubo_denylist::FILE))
-                    .with_metrics(KuboMetrics::register(registry)?),
-            );
-            // A follower has lent its Kubo's disk, and no more.
-            let records = (!prepared.config.cluster.follower_mode).then(|| kubo.clone() as _);
-            return Ok(Self { own: kubo, node: None, public: None, records, gateways });
+            return Self::beside_kubo(prepared, store, gateways, registry);
         };
-        let node = content::node(prepared, embedded, store).map_err(|error| {
+        let node = content::node(prepared, embedded, &**store).map_err(|error| {
             let folder = prepared.base.join(&embedded.folder);
             if is_read_only(&folder) {
                 DaemonError::ReadOnlyContent(folder)
@@ -54,7 +55,44 @@ impl OpenedContent {
         };
         let records =
             public.as_ref().map(|public| Arc::new(PublicRecords(Arc::new(public.network().clone()))) as _);
-        Ok(Self { own: Arc::new(node.clone()), node: Some(node), public, records, gateways })
+        Ok(Self {
+            own: Arc::new(node.clone()),
+            shown: None,
+            shown_migration: None,
+            node: Some(node),
+            public,
+            records,
+            gateways,
+        })
+    }
+
+    fn beside_kubo(
+        prepared: &Prepared,
+        store: &Arc<dyn Datastore>,
+        gateways: Vec<Arc<dyn ContentSource>>,
+        registry: &Registry,
+    ) -> Result<Self, DaemonError> {
+        let cluster = &prepared.config.cluster;
+        let mut kubo = content::kubo(prepared)?
+            .with_takedowns(prepared.base.join(super::kubo_denylist::FILE))
+            .with_metrics(KuboMetrics::register(registry)?);
+        if cluster.follower_mode {
+            kubo = kubo.naming_pins(prepared.identity.id());
+        }
+        let shown = (cluster.follower_mode && cluster.follower_volunteer).then(|| ShownBlocks(store.clone()));
+        if let Some(shown) = &shown {
+            kubo = kubo.noting_shown(shown.clone());
+        }
+        let kubo = Arc::new(kubo);
+        let shown_migration = match &shown {
+            Some(shown) => ShownMigration::plan(kubo.clone(), shown.clone())
+                .map_err(cluster_admin::StateError::from)?
+                .map(Arc::new),
+            None => None,
+        };
+        // A follower has lent its Kubo's disk, and no more.
+        let records = (!cluster.follower_mode).then(|| kubo.clone() as _);
+        Ok(Self { own: kubo, shown, shown_migration, node: None, public: None, records, gateways })
     }
 
     /// Serves the content to other peers, and returns a connector whose pins get content from them, and its reader.
@@ -67,6 +105,12 @@ impl OpenedContent {
         denylist: Denylist,
     ) -> (Arc<dyn IpfsConnector>, Arc<ContentReader>) {
         let cluster = &prepared.config.cluster;
+        let source: Arc<dyn ContentSource> = match self.shown.clone() {
+            Some(shown) => {
+                Arc::new(VolunteerSource::new(self.own.clone(), shown, peers.clone(), trusted.clone()))
+            }
+            None => Arc::new(LocalSource(self.own.clone())),
+        };
         // Followers are not trusted, but need the content. Without a secret, though, anybody can connect.
         let (has_secret, is_trusted) = (cluster.secret.is_some(), trusted.clone());
         let readers = Readers {
@@ -74,7 +118,7 @@ impl OpenedContent {
             // The trusted peers keep their copies of denied content, so that `deny rm` can bring it back.
             withholds: Box::new(move |peer, cid| !is_trusted(peer) && denylist.denies_block(cid)),
         };
-        swarm.serve_content(Arc::new(LocalSource(self.own.clone())), readers, cluster.max_send_rate.bytes());
+        swarm.serve_content(source, readers, cluster.max_send_rate.bytes());
         let cache_bytes = usize::try_from(cluster.content_cache_size.bytes()).unwrap_or(usize::MAX);
         let config = ReaderConfig { cache_bytes, receive_rate: cluster.max_receive_rate.bytes() };
         let reader = ContentReader::new(Some(self.own.clone()), Some(Arc::new(peers.clone())), config);

@@ -134,13 +134,11 @@ pub(super) fn peer(
                 .into_iter()
                 .filter_map(|api| Some((api.to_owned(), prepared.config.api_url(api)?)))
                 .collect(),
-            console_users: prepared
+            has_console: prepared.config.has_https("restapi"),
+            users: prepared
                 .config
-                .restapi
-                .as_ref()
-                .filter(|_| prepared.config.has_https("restapi"))
-                .and_then(|api| serde_json::to_vec(api.basic_auth_credentials.as_ref()?).ok())
-                .map(cluster_core::naming::Secret),
+                .users()
+                .map(|users| cluster_core::naming::Secret(users.as_bytes().to_vec())),
         },
     }
 }
@@ -165,6 +163,7 @@ pub(crate) fn shared(config: &Config) -> PeerSettings {
                 Some((domain.to_owned(), https.acme_directory.clone()))
             }),
         gateway_url: config.gateway_url(),
+        refuses_to_relay: !config.cluster.enable_relay_hop,
         ..PeerSettings::default()
     }
 }

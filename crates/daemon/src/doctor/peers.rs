@@ -283,7 +283,13 @@ impl Report {
                 );
             }
         }
-        if !ours.follower
+        if theirs.removed.contains(&own.to_string()) {
+            self.found(
+                "trust",
+                format!("{peer} says that this peer was removed with `peers rm --forget`"),
+                "to bring it back, run `cluster-ctl peers add` on a peer of the cluster",
+            );
+        } else if !ours.follower
             && theirs.trusted.as_ref().is_some_and(|trusted| !trusted.contains(&own.to_string()))
         {
             self.found(

@@ -1,14 +1,50 @@
-//! `init --console`: serves the web page and the APIs over HTTPS, with a password (reference/https.md#the-console).
+//! Gives the APIs a password where `init` must not leave them open: with `--console` (reference/https.md#the-console), and in a
+//! cluster that has passwords (reference/access.md#invitations).
 
 use super::{InitError, write};
 use cluster_config::Config;
-use std::{fs, path::Path};
+use cluster_core::text;
+use std::path::Path;
 use zeroize::Zeroizing;
 
 /// Where the operator finds the password. The peer has it in its configuration.
 const FILE: &str = "credentials";
 
-/// Without a password of the user's, the peer takes those of the peer that has `invited` it, its earlier one, or a new one.
+/// Gives each open API the users of the others, those of the peer that has `invited` this one, the earlier ones, or a new one.
+/// Returns whether they come from the [`FILE`], or are new.
+fn protect(config: &mut Config, base: &Path, invited: Option<Zeroizing<String>>) -> Result<bool, InitError> {
+    let known = config.users().or(invited);
+    let is_own = known.is_none();
+    let earlier = || text::read(&base.join(FILE)).ok();
+    let users = known.unwrap_or_else(|| {
+        earlier().unwrap_or_else(|| format!("admin:{:032x}", rand::random::<u128>())).into()
+    });
+    config.protect_open_apis(&users).map_err(InitError::Credentials)?;
+    Ok(is_own)
+}
+
+/// Protects a peer that joins a cluster with passwords. `invited` are its users, unless the inviting peer has withheld them.
+pub(super) fn protect_invited(
+    config: &mut Config,
+    base: &Path,
+    invited: Option<Zeroizing<String>>,
+) -> Result<(), InitError> {
+    if config.apis_with_password(false).is_empty() {
+        return Ok(());
+    }
+    let has_own_users = config.users().is_some();
+    if protect(config, base, invited)? {
+        write_file(config, base)?;
+        eprintln!(
+            "the cluster has passwords, so this peer has one too. It is in {}.",
+            base.join(FILE).display()
+        );
+    } else if !has_own_users {
+        eprintln!("the APIs of this peer have the users and passwords of the inviting peer.");
+    }
+    Ok(())
+}
+
 pub(super) fn open(
     config: &mut Config,
     base: &Path,
@@ -16,17 +52,7 @@ pub(super) fn open(
 ) -> Result<(), InitError> {
     config.open_console();
     let (url, path) = (config.api_url("restapi").ok_or(InitError::ConsoleWithoutDomain)?, base.join(FILE));
-    let users = |config: &Config| config.restapi.as_ref().and_then(|api| api.basic_auth_credentials.clone());
-    if !config.apis_with_password(false).is_empty() {
-        let text =
-            users(config).and_then(|own| serde_json::to_string(&own).ok()).map(Zeroizing::new).or(invited);
-        let text = text.unwrap_or_else(|| {
-            fs::read_to_string(&path)
-                .unwrap_or_else(|_| format!("admin:{:032x}", rand::random::<u128>()))
-                .into()
-        });
-        config.protect_apis(&text).map_err(InitError::Credentials)?;
-    }
+    protect(config, base, invited)?;
     write_file(config, base)?;
     eprintln!(
         "the console will be at {url}/ui/. Open the ports of the three APIs: by default 9094, 9095 and 9097."
@@ -40,7 +66,7 @@ pub(super) fn open(
 
 /// Brings the file of a console up to date, unless the new `users` were read from it.
 pub(super) fn update_file(config: &Config, base: &Path, users: &str) -> Result<(), InitError> {
-    let is_outdated = fs::read_to_string(base.join(FILE)).is_ok_and(|old| old != users);
+    let is_outdated = text::read(&base.join(FILE)).is_ok_and(|old| old != users);
     if is_outdated && config.has_https("restapi") { write_file(config, base) } else { Ok(()) }
 }
 

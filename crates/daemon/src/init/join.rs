@@ -10,6 +10,7 @@ use cluster_core::{
     ClusterSecret, Multiaddr, Named, PeerId,
     invitation::{Invitation, WordError},
     ports::rpc::CallError,
+    text,
 };
 use std::{
     fs, io,
@@ -60,7 +61,8 @@ pub(super) struct Welcome {
     secret: Option<ClusterSecret>,
     is_follower: bool,
     settings: PeerSettings,
-    pub(super) console_users: Option<zeroize::Zeroizing<String>>,
+    has_console: bool,
+    pub(super) users: Option<zeroize::Zeroizing<String>>,
     /// The address of the peer that invited, with its ID.
     pub(super) address: Multiaddr,
 }
@@ -69,6 +71,7 @@ pub(super) struct Welcome {
 struct Answer {
     #[serde(flatten)]
     settings: PeerSettings,
+    users: Option<String>,
     console_users: Option<String>,
 }
 
@@ -80,7 +83,12 @@ impl JoinArgument {
         }
         let is_complete =
             |text: &str| !matches!(Invitation::read(text), Err(WordError::Damaged | WordError::NoInvitation));
-        Ok(Invitation::read(&prompt::secret_from(path, "Paste the invitation: ", is_complete)?)?)
+        Ok(Invitation::read(&prompt::secret_from(
+            path,
+            "Paste the invitation: ",
+            text::decode_lossy,
+            is_complete,
+        )?)?)
     }
 }
 
@@ -102,13 +110,14 @@ pub(super) fn accept(invitation: Invitation, newcomer: PeerId) -> Result<Welcome
     crate::daemon::runtime()?.block_on(async {
         let visited = visit(secret.as_ref(), peer, &addresses).await;
         let (calls, address) = visited.map_err(|error| JoinError::Visit(peer.into(), error))?;
-        let Answer { settings, console_users } = question.ask(newcomer, &*calls).await?;
+        let Answer { settings, users, console_users } = question.ask(newcomer, &*calls).await?;
         let address = address.with(multiaddr::Protocol::P2p(peer));
         Ok(Welcome {
             secret,
             is_follower: pass.is_none(),
             settings,
-            console_users: console_users.map(Into::into),
+            has_console: console_users.is_some(),
+            users: console_users.or(users).map(Into::into),
             address,
         })
     })
@@ -140,6 +149,11 @@ impl Welcome {
             [(DOMAINS_VARIABLE, domain), ("CLUSTER_HTTPS_ACMEDIRECTORY", directory)]
         });
         environment.clone().with(variables.filter(|(name, _)| environment.get(name).is_none()))
+    }
+
+    /// A follower has nothing to protect but its own machine.
+    pub(super) fn needs_password(&self) -> bool {
+        !self.is_follower && !self.settings.protected_apis.is_empty()
     }
 
     pub(super) fn consensus(&self) -> ConsensusKind {
@@ -177,15 +191,9 @@ impl Welcome {
                 "if the authority needs external account binding, set acme_eab_id and acme_eab_key here too: they are not handed on."
             );
         }
-        let is_open = config.apis_with_password(true).is_empty();
-        if self.console_users.is_some() && config.https.is_some() && !config.has_https("restapi") {
+        if self.has_console && config.https.is_some() && !config.has_https("restapi") {
             eprintln!(
                 "warning: that peer serves the console and the APIs under the domain, but this one does not. To change that, repeat the command with --force --console"
-            );
-        } else if is_open && !self.is_follower && !self.settings.protected_apis.is_empty() {
-            eprintln!(
-                "warning: that peer's API has a password, but passwords are not handed on, and this peer has none: anybody \
-                 on this machine can unpin. Set one with `init --credentials-file <file>`"
             );
         }
     }

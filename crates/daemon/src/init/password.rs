@@ -32,7 +32,7 @@ pub(super) fn set_alone(
     {
         return Ok(false);
     }
-    change.write().map_err(|source| InitError::Write { path: change.path.clone(), source })?;
+    change.write().map_err(InitError::Password)?;
     eprintln!(
         "the users of the APIs were replaced in {}, and no other setting. They apply from the peer's next start.",
         change.path.display()

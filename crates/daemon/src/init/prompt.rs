@@ -1,7 +1,7 @@
 //! Asks questions at the terminal (reference/cluster-service.md#init, reference/cluster-service.md#state).
 
 use super::hidden_input;
-use cluster_core::text;
+use cluster_core::text::NotText;
 use std::{
     fs::File,
     io::{self, BufRead, IsTerminal, Read, Write},
@@ -78,6 +78,7 @@ pub(super) fn secret_on_terminal() -> Result<Zeroizing<String>, PromptError> {
 pub(super) fn secret_from(
     file: &Path,
     prompt: &str,
+    decode: fn(&[u8]) -> Result<String, NotText>,
     is_complete: impl Fn(&str) -> bool,
 ) -> Result<Zeroizing<String>, PromptError> {
     let mut bytes = Zeroizing::new(Vec::new());
@@ -88,7 +89,7 @@ pub(super) fn secret_from(
         Some("-") => io::stdin().take(LARGEST).read_to_end(&mut bytes)?,
         _ => File::open(file)?.take(LARGEST).read_to_end(&mut bytes)?,
     };
-    Ok(Zeroizing::new(text::decode_lossy(&bytes).map_err(io::Error::other)?.into_owned()))
+    Ok(Zeroizing::new(decode(&bytes).map_err(io::Error::other)?))
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use crate::{
 };
 use bytes::Bytes;
 use cid::Cid;
-use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag};
+use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag, PinAuthor};
 use cluster_core::{
     Backoff, Multiaddr, PeerId, PinDepth, UnixMillis,
     ports::{
@@ -439,6 +439,10 @@ impl IpfsConnector for FetchingConnector {
 
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>> {
         self.inner.pin_status(cid, depth)
+    }
+
+    fn pin_author(&self, cid: Cid) -> BoxFuture<'_, Result<PinAuthor, IpfsError>> {
+        self.inner.pin_author(cid)
     }
 
     fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {

@@ -19,6 +19,7 @@ mod read;
 mod salvaging;
 mod scope;
 mod small_pins;
+mod volunteer_source;
 
 pub use checking::{check_next, read_intact, walk_of};
 pub use cluster_core::ports::content::{ContentSource, DagScope, Selector, SourceError};
@@ -32,3 +33,4 @@ pub use read::{
     SourceFigures, StoreEpoch, UploadInTransit,
 };
 pub use salvaging::salvage;
+pub use volunteer_source::VolunteerSource;

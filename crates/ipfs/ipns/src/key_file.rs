@@ -118,10 +118,9 @@ pub fn read(file: &[u8]) -> Result<Secret, KeyError> {
     signer(&secret).map(|_| secret)
 }
 
-/// Takes the text also with other line ends, indented, or in UTF-16.
+/// Takes the text also with other line ends, or indented.
 fn from_pem(file: &[u8]) -> Option<PrivateKey> {
-    let text =
-        String::from_iter(file.iter().filter(|byte| byte.is_ascii_graphic()).map(|byte| char::from(*byte)));
+    let text = String::from_iter(cluster_core::text::decode_lossy(file).ok()?.split_whitespace());
     let (body, _) = text.split_once("-----BEGINPRIVATEKEY-----")?.1.split_once('-')?;
     let der = BASE64.decode(body.as_bytes()).ok()?;
     let info = PrivateKeyInfoRef::from_der(&der).ok()?;

@@ -61,6 +61,7 @@ pub(crate) struct PinLsLine {
     pub(crate) cid: Option<String>,
     #[serde(rename = "Type")]
     pub(crate) kind: Option<String>,
+    pub(crate) name: String,
     pub(crate) message: Option<String>,
 }
 

@@ -15,6 +15,7 @@ mod records;
 mod resolve;
 mod swarm;
 mod verify;
+mod volunteer;
 
 use crate::{
     config::{KuboConfig, KuboConfigError},
@@ -25,7 +26,8 @@ use crate::{
 use block_put::{GivenUp, Records};
 use bytes::Bytes;
 use cid::Cid;
-use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag};
+use cluster_core::ports::ipfs_connector::{DeniedBlocks, KeptDag, PinAuthor};
+use cluster_core::shown_blocks::ShownBlocks;
 use cluster_core::{
     PinDepth,
     ports::{
@@ -66,6 +68,10 @@ pub struct Kubo {
     kept: Option<Records>,
     /// Set for a follower with a storage limit.
     given_up: Option<GivenUp>,
+    /// Set for a follower.
+    pin_name: Option<String>,
+    /// Set for a volunteer.
+    shown: Option<ShownBlocks>,
     /// Broadcasts the root CID of each finished upload, so that a `pin/add` waiting for that content can be restarted.
     stored_roots: broadcast::Sender<Cid>,
     /// The earliest time for the next removal of damaged blocks. Locked while one runs.
@@ -97,6 +103,8 @@ impl Kubo {
             metrics: None,
             kept: None,
             given_up: None,
+            pin_name: None,
+            shown: None,
             stored_roots: broadcast::Sender::new(STORED_ROOTS),
             next_verify: Mutex::default(),
             is_supported: AtomicBool::new(false),
@@ -169,7 +177,7 @@ impl ContentBlocks for Kubo {
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), IpfsError>> {
         Box::pin(async move {
-            let put = self.put(messages).await;
+            let put = self.put_and_note(messages).await;
             if let Some(metrics) = &self.metrics {
                 metrics.blocks_put.inc();
                 metrics.blocks_put_errors.inc_by(u64::from(put.is_err()));
@@ -206,6 +214,10 @@ impl IpfsConnector for Kubo {
 
     fn pin_status(&self, cid: Cid, depth: PinDepth) -> BoxFuture<'_, Result<IpfsPinStatus, IpfsError>> {
         Box::pin(self.query_pin_status(cid, depth, Deadline::within(self.request_timeout)))
+    }
+
+    fn pin_author(&self, cid: Cid) -> BoxFuture<'_, Result<PinAuthor, IpfsError>> {
+        Box::pin(self.query_pin_author(cid))
     }
 
     fn held(&self, pins: Vec<IpfsPin>) -> BoxFuture<'_, Result<Vec<IpfsPin>, IpfsError>> {

@@ -13,6 +13,8 @@ impl Release {
     pub(crate) const BLAKE3: Self = Self(0, 15);
     /// `routing/get` obeys `offline`, and `name/inspect` exists.
     pub(crate) const OFFLINE_RECORDS: Self = Self(0, 19);
+    /// `pin/ls` tells the name of a single pin.
+    pub(crate) const NAME_OF_ONE_PIN: Self = Self(0, 38);
     /// `repo/verify` has the option `drop`.
     pub(crate) const VERIFY_DROPS: Self = Self(0, 39);
 

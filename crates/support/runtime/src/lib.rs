@@ -5,6 +5,7 @@ mod bandwidth;
 mod batches;
 mod chance;
 mod clock;
+mod edited_file;
 mod feed;
 mod job_figures;
 mod new_file;
@@ -24,6 +25,7 @@ mod standby;
 mod stop_signal;
 mod tasks;
 mod tls;
+pub mod toml_text;
 mod traces;
 mod tracker_port;
 mod worker_thread;
@@ -32,10 +34,14 @@ pub use bandwidth::{BandwidthCap, RecentBytes};
 pub use batches::Batches;
 pub use chance::{is_simulated, random};
 pub use clock::{now, since_1970, steady_now, until};
+pub use edited_file::EditedFile;
 pub use feed::{Feed, FeedSender, News, feed};
 pub use job_figures::JobFigures;
-pub use new_file::{NewFile, PRIVATE, READABLE, make_private_folder, replace_file, sync_parent, temporary};
-pub use old_copy::{PEER_FILES, keep_copy, keep_copy_if_changed, replace_keeping_copy};
+pub use new_file::{
+    NewFile, PRIVATE, READABLE, keep_folder_private, make_private_folder, replace_file, sync_parent,
+    temporary,
+};
+pub use old_copy::{PEER_FILES, keep_copy, keep_copy_if_changed, prune_copies, replace_keeping_copy};
 pub use owner::write_as_owner_of;
 pub use peer_names::{note_peer_name, peer_name};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};

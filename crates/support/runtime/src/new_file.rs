@@ -91,6 +91,24 @@ pub fn make_private_folder(path: &Path) -> io::Result<()> {
     missing.into_iter().rev().try_for_each(sync_parent)
 }
 
+/// Takes all rights on a folder with secrets from other users. A folder that is shared by design, such as `/tmp`, or that belongs
+/// to another user, stays as it is: what is created in it is private by itself.
+pub fn keep_folder_private(path: &Path) {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::PermissionsExt;
+        const OF_OTHERS: u32 = 0o077;
+        const STICKY: u32 = 0o1000;
+
+        let Ok(mode) = path.metadata().map(|folder| folder.permissions().mode()) else { return };
+        if mode & OF_OTHERS != 0 && mode & STICKY == 0 {
+            _ = std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode & !OF_OTHERS));
+        }
+    }
+    #[cfg(not(unix))]
+    let _ = path;
+}
+
 /// Syncs the parent directory of `path`, so that a newly created directory entry survives a power cut.
 ///
 /// # Errors

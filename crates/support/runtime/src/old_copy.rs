@@ -23,8 +23,11 @@ pub const PEER_FILES: [&str; 11] = [
     "trust.json",
 ];
 
+/// So many numbered copies of an edited file are kept.
+const KEPT_COPIES: usize = 4;
+
 /// Copies `file` durably to `<place>.old`, and returns that path, or `None` if there is nothing to lose. An earlier copy
-/// gets a number. None is ever deleted, because the oldest may have the only key of a backup.
+/// gets a number. Only [`prune_copies`] deletes any, because the oldest may have the only key of a backup.
 ///
 /// # Errors
 /// The file cannot be read or copied. Then the caller must leave it alone.
@@ -52,6 +55,32 @@ fn rotate(copy: &Path) -> io::Result<()> {
     let fits = |path: &PathBuf| !path.exists() || (content.is_some() && fs::read(path).ok() == content);
     let numbered = (1..u32::MAX).map(|number| copy.with_added_extension(number.to_string())).find(fits);
     fs::rename(copy, numbered.ok_or(io::ErrorKind::StorageFull)?)
+}
+
+/// Deletes the numbered copies of `file` beyond the newest [`KEPT_COPIES`], except the newest one with each secret.
+///
+/// # Errors
+/// The folder cannot be read, or a copy cannot be deleted.
+pub fn prune_copies<S: PartialEq>(file: &Path, secret_in: impl Fn(&Path) -> Option<S>) -> io::Result<()> {
+    let unnumbered = file.with_added_extension("old");
+    let mut copies = Vec::new();
+    for entry in fs::read_dir(file.parent().unwrap_or(file))? {
+        let path = entry?.path();
+        let number = path.extension().and_then(|number| number.to_str()?.parse::<u32>().ok());
+        if number.is_some() && path.with_extension("") == unnumbered {
+            copies.push((path.metadata()?.modified()?, path));
+        }
+    }
+    copies.sort();
+    let mut kept_secrets = Vec::new();
+    for (newer, (_, copy)) in copies.iter().rev().enumerate() {
+        match secret_in(copy) {
+            Some(secret) if newer >= KEPT_COPIES && kept_secrets.contains(&secret) => fs::remove_file(copy)?,
+            // Nobody can tell what an unreadable copy has.
+            secret => kept_secrets.extend(secret),
+        }
+    }
+    Ok(())
 }
 
 /// Keeps a copy beside `file` unless it has the content `new`, and says so on standard error.

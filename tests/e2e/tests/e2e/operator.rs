@@ -30,3 +30,4 @@ mod tenants;
 mod tokens;
 mod typing;
 mod upgrading;
+mod verdicts;

@@ -47,7 +47,7 @@ fn claim_change(random: &mut ChaCha8Rng) -> ClaimChange {
     let (mut rules, mut admission) =
         (Rules::V1, Admission::Check(Quota { max_bytes: Some(random.random()), max_pins: None }));
     if random.random() {
-        (rules, admission) = (Rules::V2, Admission::Admitted);
+        (rules, admission) = (if random.random() { Rules::V2 } else { Rules::V3 }, Admission::Admitted);
         (claim.source, claim.uploaded, claim.has_own_factors) =
             (Source::Replaced(cid(random)), random.random(), true);
     }
@@ -73,8 +73,8 @@ fn proposal(random: &mut ChaCha8Rng) -> Proposal {
         1 => Precondition::IfMatch(Etag(random.random())),
         _ => Precondition::IfAbsent,
     };
-    let has_first_rules = kind.claim().is_some_and(|claim| claim.rules == Rules::V1);
-    let has_removal_time = !has_first_rules && random.random_bool(0.3);
+    let has_old_rules = kind.claim().is_some_and(|claim| claim.rules < Rules::V3);
+    let has_removal_time = !has_old_rules && random.random_bool(0.3);
     let operation = Operation {
         kind,
         precondition,

@@ -119,6 +119,7 @@ impl ClaimService {
         let submitted = Operation {
             request_id,
             expires_in: asked.expires_in,
+            is_upload: asked.is_upload,
             ..operation(key, action, asked.precondition)
         };
         let applied = self.submit(submitted).await?;

@@ -5,6 +5,7 @@ use super::{ClaimService, Details, operation};
 use cluster_core::{
     Pin, PinDepth, PinKey, PinOptions,
     access::{Caller, Scopes, weakening},
+    capability::Capability,
     claims::{Action, Admission, Owner, Rules},
     ports::{
         ConsistencyApi,
@@ -161,7 +162,11 @@ impl ClaimService {
         let created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
         let claim = self.draft(&Owner::Operator, Pin { created, ..(**pin).clone() }).into();
         let admission = Admission::Check(Default::default());
-        let put = operation(pin.key(), Action::Put { claim, request: Some(0), admission }, precondition);
+        // A row with a number of its own overwrites no pin that another peer has made meanwhile.
+        let may_miss_a_pin = asked.is_upload && !self.roster.is_raft;
+        let has_own_number = may_miss_a_pin && self.tables.require(Capability::ClaimsV3).await.is_ok();
+        let request = Some(if has_own_number { cluster_runtime::random() } else { 0 });
+        let put = operation(pin.key(), Action::Put { claim, request, admission }, precondition);
         self.submit(Operation { request_id: asked.request_id.clone(), expires_in: asked.expires_in, ..put })
             .await?;
         self.pinset.pin_of(pin.key()).await?.ok_or(ApiError::NotPinned)

@@ -38,7 +38,25 @@ impl ClaimService {
             by.check(Scopes::PIN, "pin")?;
             return self.revive(claim, &by).await;
         }
-        let holders = self.former_holders(key).await?;
+        let companions = self.ended_with(&claim, &caller).await?;
+        let pin = self.pin_again(claim, &by).await?;
+        for companion in companions {
+            unless_outdated(self.pin_again(companion, &by).await)?;
+        }
+        Ok(pin)
+    }
+
+    /// Lists the caller's other requests that the same unpin has ended, unless they would have expired by now.
+    async fn ended_with(&self, claim: &Claim, caller: &Owner) -> Result<Vec<Claim>, ApiError> {
+        let mut own = self.pinset.claims_on(claim.pin.key(), Some(caller.clone())).await?;
+        own.retain(|other| other.is_request() && other.was_released() && other.end == claim.end);
+        own.retain(|other| other != claim && !other.pin.is_expired_at(self.roster.dating_time()));
+        Ok(own)
+    }
+
+    async fn pin_again(&self, claim: Claim, by: &Caller) -> Result<Pin, ApiError> {
+        let caller = by.owner();
+        let holders = self.former_holders(claim.pin.key()).await?;
         let details = Details {
             request: Some(if claim.is_request() && claim.owner == caller { claim.request } else { 0 }),
             uploaded: claim.size.unwrap_or(0),
@@ -50,7 +68,7 @@ impl ClaimService {
             precondition: Precondition::IfAbsent,
             ..Operation::new(OperationKind::Pin(pin.into()))
         };
-        Ok(self.request(&by, "restore", operation, details).await?.0)
+        Ok(self.request(by, "restore", operation, details).await?.0)
     }
 
     fn as_plain_pin(&self, claim: Claim, caller: &Owner) -> Pin {

@@ -11,6 +11,9 @@ const BUSY: Duration = Duration::from_secs(10);
 /// or for this long while the last one is being copied.
 const PATIENCE: Duration = Duration::from_mins(1);
 
+/// In a healthy cluster, a change has its copies within this time. Until then it raises no alarm.
+pub(crate) const COPIED_WITHIN: Duration = Duration::from_secs(30);
+
 /// How far the claims are behind the changes.
 #[derive(Default)]
 pub(super) struct Progress {
@@ -19,6 +22,8 @@ pub(super) struct Progress {
     pub(super) changed: Option<Instant>,
     pub(super) claimed: Option<Instant>,
     pub(super) next_look: Option<Instant>,
+    /// The first change that may lack copies. `None` if there is none, or it is from before the start.
+    lacks_since: Option<Instant>,
     /// Why copies do not come.
     pub(super) problem: Option<String>,
 }
@@ -26,11 +31,22 @@ pub(super) struct Progress {
 impl Progress {
     pub(super) fn on_look(&mut self, is_settled: bool, problem: Option<String>) {
         let pause = if is_settled { PATIENCE } else { BUSY.min(age(self.changed.max(self.claimed)) / 8) };
+        self.lacks_since.take_if(|_| is_settled);
         (self.problem, self.next_look) = (problem, Some(Instant::now() + pause));
     }
 
     pub(super) fn on_change(&mut self) {
         (self.changed, self.next_look) = (Some(Instant::now()), None);
+        self.lacks_since = self.lacks_since.or(self.changed);
+    }
+
+    /// Notes that the root which was claimed last has its copies.
+    pub(super) fn on_copied(&mut self) {
+        self.lacks_since = self.lacks_since.max(self.claimed);
+    }
+
+    pub(super) fn is_keeping_up(&self) -> bool {
+        self.problem.is_none() && self.lacks_since.is_some_and(|since| since.elapsed() < COPIED_WITHIN)
     }
 
     pub(super) fn may_claim(&self, is_copying: bool) -> bool {

@@ -82,6 +82,9 @@ impl MfsService {
                 }
                 Copies::Enough { more_are_coming: false, .. } => {
                     is_settled |= kept[place] == root.id();
+                    if place + 1 == kept.len() {
+                        system.state.lock().progress.on_copied();
+                    }
                     kept.drain(..place);
                     break;
                 }

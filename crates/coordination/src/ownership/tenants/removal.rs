@@ -2,14 +2,16 @@
 //! (reference/copies.md#what-one-peer-alone-can-hold).
 
 use super::existing;
+use crate::pinset_reader::pages::PAGE;
 use crate::{
     SyncStatus,
     membership::inventory::{LocalState, LocalStates},
 };
 use cluster_core::{
-    PeerId,
+    PeerId, UnixMillis,
     capability::Capability,
     claims::Owner,
+    claims::read,
     inventory::StateKind,
     naming,
     ports::cluster_api::ApiError,
@@ -71,21 +73,34 @@ async fn write_removal(
 ) -> Result<(), ApiError> {
     let is_removal_final = sync_status.tables.require(Capability::ClaimsV2).await.is_ok();
     let has_data = sync_status.pinset.usage(owner.clone(), 0).await?.pins > 0;
+    let removed_at = sync_status.roster.removal_time().max(after_last_end(sync_status, owner).await?);
     let write = |known: &Rows| {
         let is_orphan = has_data && !known.has::<Tenants>(owner);
         let tenant =
             if is_orphan { Tenant { created: now(), ..Tenant::default() } } else { existing(known, owner)? };
         let is_suspended = was_suspended.unwrap_or(tenant.is_suspended);
-        let removed = Tenant {
-            removed: Some(sync_status.roster.removal_time()),
-            is_removal_final,
-            ..with_suspension(&tenant, is_suspended)
-        };
+        let removed =
+            Tenant { removed: Some(removed_at), is_removal_final, ..with_suspension(&tenant, is_suspended) };
         let tokens = known.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
         let revocations = tokens.map(|(key, _)| Write::delete::<Tokens>(&key));
         Ok(revocations.chain([Write::put::<Tenants>(owner, &removed)]).collect())
     };
     sync_status.tables.write(write).await
+}
+
+/// Returns a time after the ends of all claims of `owner`. A clock that was ahead may have dated one, and `tenant restore` must not
+/// take that for the work of the removal.
+async fn after_last_end(sync_status: &SyncStatus, owner: &Owner) -> Result<UnixMillis, ApiError> {
+    let mut last = UnixMillis(0);
+    let mut position = Some(Vec::new());
+    while let Some(after) = position {
+        let of = owner.clone();
+        let claims;
+        (claims, position) =
+            sync_status.pinset.view(move |view| read::unpinned(view, &of, Some(&after), PAGE)).await?;
+        last = claims.into_iter().filter_map(|claim| claim.end).map(|end| end.at).fold(last, Ord::max);
+    }
+    Ok(UnixMillis(last.0.saturating_add(1)))
 }
 
 /// Fails unless it is known that removing `owner` deletes nothing. If `told` is given, all other writers must be among them.

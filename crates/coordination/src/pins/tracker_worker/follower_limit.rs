@@ -1,17 +1,15 @@
-//! What the jobs of a follower with a share respect: its storage limit, and the volunteer's own pins.
+//! Keeps the pins of a follower within its storage limit.
 
 use super::requests::Tools;
 use crate::{followers::StoredShare, pins::size_collector::measure, roster::storage_budget::Lease};
 use cluster_core::{
     Backoff, PinDepth, PinKey,
-    pinset::{read, sharing::own_pin_key},
+    pinset::read,
     ports::{
         content::SMALL_PIN,
-        datastore::{Batch, Durability, Tree},
         ipfs_connector::{IpfsError, IpfsPinRequest, PinProgress, ProgressSink, says_no_room},
     },
 };
-use cluster_runtime::blocking;
 use futures_util::future::{AbortHandle, Abortable};
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
@@ -54,31 +52,6 @@ impl Meter {
 }
 
 impl Tools {
-    pub(super) fn is_volunteers_own(&self, key: &PinKey) -> bool {
-        self.shares_kubo
-            && !matches!(
-                self.store.snapshot().and_then(|view| view.get(Tree::Meta, &own_pin_key(key))),
-                Ok(None)
-            )
-    }
-
-    /// Records that a pin is the cluster's if Kubo does not have it yet. That must be stored before Kubo gets it.
-    pub(super) async fn claim_unless_pinned(&self, key: &PinKey) -> Result<(), IpfsError> {
-        if !self.is_volunteers_own(key) {
-            return Ok(());
-        }
-        for depth in [PinDepth::RECURSIVE, PinDepth::DIRECT] {
-            if self.ipfs.pin_status(key.cid(), depth).await?.satisfies(depth) {
-                return Ok(());
-            }
-        }
-        let (store, mut batch) = (self.store.clone(), Batch::new());
-        batch.delete(Tree::Meta, own_pin_key(key));
-        // If this fails, the pin only stays for good.
-        _ = blocking(move || store.commit(batch, Durability::Flushed)).await;
-        Ok(())
-    }
-
     /// Aborts a pin that outgrows both the bytes that the share has planned with, and the follower's free space.
     pub(super) async fn pin_within_limit(
         &self,

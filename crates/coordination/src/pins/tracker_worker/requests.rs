@@ -67,8 +67,7 @@ impl Tools {
             (Action::Unpin, _) if self.is_still_claimed(&job.key) => Ok(JobResult::Failed(
                 "a claim still wants this content, so its pin will come back".to_owned(),
             )),
-            (Action::Unpin, _) if self.is_volunteers_own(&job.key) => Ok(JobResult::Done { size: 0 }),
-            (Action::Unpin, _) => ipfs.unpin(job.key.cid()).await.map(|()| JobResult::Done { size: 0 }),
+            (Action::Unpin, _) => self.unpin(&job.key).await.map(|()| JobResult::Done { size: 0 }),
             // The pin was removed while this job was starting. The tracker is notified of the removal separately.
             (_, None) => Ok(JobResult::Cancelled),
             (Action::Check, Some(request)) => {
@@ -91,6 +90,10 @@ impl Tools {
             tracing::warn!(target: "pintracker", cid = %job.key, %status, %error, "a request to the IPFS daemon failed");
             JobResult::Failed(error.to_string())
         })
+    }
+
+    async fn unpin(&self, key: &PinKey) -> Result<(), IpfsError> {
+        if self.is_volunteers_own(key).await? { Ok(()) } else { self.ipfs.unpin(key.cid()).await }
     }
 
     /// A Go peer, or one that lacks a claim, can remove the pin that the claim needs. An unreadable store keeps the content.
@@ -123,10 +126,9 @@ impl Tools {
         // A garbage collection between the unpin and the pin makes it fetch the root again.
         if is_claimed
             && depth == PinDepth::DIRECT
-            && !self.is_volunteers_own(key)
             && self.ipfs.pin_status(key.cid(), PinDepth::RECURSIVE).await?.satisfies(PinDepth::RECURSIVE)
         {
-            self.ipfs.unpin(key.cid()).await?;
+            self.unpin(key).await?;
         }
         let (last, is_large) = (Arc::new(Mutex::new(None)), is_claimed.then(|| Arc::new(Notify::new())));
         let (started, shown, seen, grown) = (job.clone(), in_flight.clone(), last.clone(), is_large.clone());
@@ -192,7 +194,9 @@ impl Tools {
             let is_news = failed.is_none_or(|row| !says_no_room(&row.error));
             self.informers.report(|report| report.misfits += u64::from(is_news || report.misfits == 0));
         }
-        pinned.map(|()| JobResult::Done { size: bytes })
+        pinned?;
+        self.watch_name(key).await;
+        Ok(JobResult::Done { size: bytes })
     }
 
     /// Adds the size that a UnixFS root states to the running pin in `last`, once that root has arrived.

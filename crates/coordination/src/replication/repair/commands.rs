@@ -29,6 +29,7 @@ impl RepairService {
                 "this peer is a follower, to which other peers do not report; ask a trusted peer".to_owned();
             return Err(ApiError::Impossible { what, cause });
         }
+        self.roster.check_not_removed(what)?;
         self.pinset.check_readable().await
     }
 

@@ -20,12 +20,13 @@ use cluster_core::{
     planner::{Census, Progress, Situation},
     ports::{
         BoxFuture,
-        cluster_api::ApiError,
+        cluster_api::{ApiError, PinStatusOnPeer},
         repair_api::{ContentHealth, PeerContent, Problem},
         rpc::{CallError, Holdings},
     },
     tables::{Drains, Retired},
 };
+use cluster_runtime::now;
 use futures_util::{TryStreamExt, future::join_all};
 use parking_lot::Mutex;
 use std::{
@@ -37,6 +38,9 @@ use std::{
 /// How long a peer is given to hear of the latest pins.
 const CATCHING_UP: Duration = Duration::from_secs(1);
 
+/// After this time, the alert for pins below their minimum fires anyway.
+const FIRST_FETCH: Duration = Duration::from_hours(1);
+
 /// How many owners a problem names.
 const NAMED_OWNERS: usize = 5;
 
@@ -46,6 +50,19 @@ type Surplus = BTreeMap<PinKey, Vec<PeerId>>;
 /// Returns the number of pins that `peer` should hold.
 fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
     counters.get(Counter::Peer(*peer)) + counters.get(Counter::Everywhere)
+}
+
+fn is_at_first_attempt(on_peer: &PinStatusOnPeer) -> bool {
+    match on_peer.status {
+        TrackerStatus::PinQueued => on_peer.attempt_count == 0,
+        TrackerStatus::Pinning => on_peer.attempt_count <= 1,
+        _ => false,
+    }
+}
+
+/// Returns whether the content of `pin` may be on its way to the cluster for the first time.
+pub(super) fn is_new(pin: &Pin) -> bool {
+    now().since(pin.created_at().millis()) < FIRST_FETCH
 }
 
 /// What counts as one pin.
@@ -103,7 +120,8 @@ impl RepairService {
         let mut surplus = self.surplus(&answers, &census).await;
         surplus.retain(|key, _| !sharded.parts.contains_key(key));
         problems.extend(
-            self.take_off_incomplete(&answers, (&living, &sharded), &mut surplus, &mut census).await?,
+            self.take_off_incomplete((&answers, &states), (&living, &sharded), &mut surplus, &mut census)
+                .await?,
         );
         for (pin, _) in self.pinset.pins_of(surplus.keys().cloned().collect()).await? {
             if let Some((set, peers)) = HolderSet::of(&pin).zip(surplus.get(&pin.key())) {
@@ -168,6 +186,17 @@ impl RepairService {
         for content in &mut health.peers {
             content.unclaimed_bytes =
                 states.answered.get(&content.peer).map_or(0, |state| state.unclaimed_bytes);
+            // Unlike a node, Kubo makes no room when a pin needs it. So all that it stores counts.
+            let is_kubo = !self.roster.last_ping(&content.peer).has_node(&content.peer);
+            let Some(answer) = answers.get(&content.peer).filter(|_| is_kubo) else { continue };
+            content.bytes = answer.repo.repo_size;
+            if content.capacity > 0 && content.bytes >= content.capacity {
+                health.problems.push(Problem::general(format!(
+                    "the Kubo of {} is full, and gets no new pins: collect its garbage with `cluster-ctl ipfs gc`, or raise its \
+                     Datastore.StorageMax",
+                    self.roster.name_of(&content.peer)
+                )));
+            }
         }
         other_state.add_to(&mut health);
         Ok(health)
@@ -202,7 +231,7 @@ impl RepairService {
         before: &Counters,
         answers: &mut Answers,
     ) -> Result<Vec<(PeerId, u64)>, ApiError> {
-        let behind = |answers: &Answers, now: &Counters| {
+        let behind = |answers: &Answers, before: &Counters, now: &Counters| {
             let known =
                 answers.iter().filter_map(|(peer, answer)| Some((*peer, answer.holdings.as_ref()?.assigned)));
             let unknown = known.map(|(peer, known)| {
@@ -210,19 +239,25 @@ impl RepairService {
             });
             Vec::from_iter(unknown.filter(|(_, unknown)| *unknown > 0))
         };
-        let suspects = behind(answers, before);
+        let suspects = behind(answers, before, before);
         if suspects.is_empty() {
             return Ok(suspects);
         }
         tokio::time::sleep(CATCHING_UP).await;
+        let meanwhile = self.counters().await?;
         answers.extend(self.ask(situation, |peer| suspects.iter().any(|(suspect, _)| suspect == peer)).await);
-        Ok(behind(answers, &self.counters().await?))
+        // While pins come and go, a peer knows as many as there were at one of these moments.
+        let now = self.counters().await?;
+        let mut still_behind = behind(answers, before, &now);
+        let lately = behind(answers, &meanwhile, &now);
+        still_behind.retain(|(peer, _)| lately.iter().any(|(other, _)| other == peer));
+        Ok(still_behind)
     }
 
     /// Corrects `census` by the copies that running peers have not completed. Returns those that have failed as a problem.
     async fn take_off_incomplete(
         &self,
-        answers: &Answers,
+        (answers, states): (&Answers, &LocalStates),
         (living, sharded): (&Living, &ShardedRoots),
         surplus: &mut Surplus,
         census: &mut Census,
@@ -258,6 +293,7 @@ impl RepairService {
         while let Some(page) = pages.try_next().await? {
             let pins = self.pinset.pins_of(page.iter().map(|status| status.pin.key()).collect()).await?;
             let waiting = self.waiting_owners(pins.iter().map(|(pin, _)| pin)).await?;
+            let just_written = self.just_written(pins.iter().map(|(pin, _)| pin), states).await?;
             let pins: HashMap<_, _> = pins.iter().map(|(pin, _)| (pin.cid, pin)).collect();
             for status in &page {
                 let Some(pin) = pins.get(&status.pin.cid) else { continue };
@@ -275,8 +311,16 @@ impl RepairService {
                     owners.extend(waiting.iter().cloned());
                     continue;
                 }
+                let is_under_way = status.peers.iter().all(is_at_first_attempt);
+                if is_under_way && just_written.contains(&pin.key()) {
+                    continue;
+                }
                 if !sharded.parts.contains_key(&pin.key()) {
                     living.correct(census, set, &lacking, &surplus);
+                    let has_no_copy = surplus.is_empty() && living.copies(set, &lacking) == 0;
+                    let all_holders_run = set.peers.iter().all(|peer| answers.contains_key(peer));
+                    census.arriving +=
+                        u64::from(has_no_copy && all_holders_run && is_under_way && is_new(pin));
                 }
                 if let Some(on_peer) = status.peers.iter().find(|on_peer| on_peer.status == PinError) {
                     let cause = || {

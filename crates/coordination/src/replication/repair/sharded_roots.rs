@@ -122,6 +122,10 @@ impl ShardedRoots {
 
     pub(super) fn add_to(&self, census: &mut Census) {
         self.weakest.iter().for_each(|weakest| count(census, *weakest));
+        let is_arriving = |(pin, own): &&(Pin, Census)| {
+            own.no_copy() > 0 && pin.reference.is_none() && super::content_health::is_new(pin)
+        };
+        census.arriving += self.roots.values().filter(is_arriving).count() as u64;
     }
 
     /// Names the roots in place of their shards, and adds their own problems.

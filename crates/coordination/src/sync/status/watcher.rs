@@ -1,7 +1,7 @@
 //! The job that reaches the writers that come, and notices when this peer is cut off.
 
 use super::{ASKED_AT_ONCE, Changes, SyncStatus};
-use cluster_core::PeerId;
+use cluster_core::{PeerId, tables::SecretRotation};
 use cluster_runtime::{random, round, steady_now};
 use futures_util::future::{join_all, join3, join4};
 use std::{
@@ -65,7 +65,20 @@ impl SyncStatus {
             self.network.save_addresses().await;
         }
         self.publish();
+        self.note_contact(&writers);
         writers
+    }
+
+    /// With Raft, only the leader admits a new peer.
+    fn note_contact(&self, writers: &BTreeMap<PeerId, bool>) {
+        if self.roster.is_raft {
+            return;
+        }
+        let rotation = self.roster.rows().get::<SecretRotation>(&());
+        let admits_old_secret =
+            self.keyring.as_ref().zip(rotation).is_some_and(|(keyring, newest)| keyring.lags_behind(&newest));
+        let is_in_touch = self.state.touch.lock().may_vouch(steady_now()) && !admits_old_secret;
+        self.tables.trust.note_contact(is_in_touch, writers.keys().copied());
     }
 
     async fn look(&self, arrival: &mut Arrival) {
@@ -112,6 +125,7 @@ impl SyncStatus {
             }
         }
         self.publish();
+        self.note_contact(&writers);
     }
 
     fn says_it_is_in_touch(&self, writer: &PeerId) -> bool {

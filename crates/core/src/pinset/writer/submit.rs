@@ -103,7 +103,7 @@ impl<B: Backend> Writer<B> {
         if author.is_some() && self.after_tombstones.is_none() {
             self.after_tombstones = Some(stored::after_tombstones(self.staged.committed(), &Claims::SPEC)?);
         }
-        if author.is_none() && operation.kind.claim().is_some_and(|change| change.rules == Rules::V2) {
+        if author.is_none() && operation.kind.claim().is_some_and(|change| change.rules >= Rules::V2) {
             self.staged.put(Tree::Meta, USES_V2.to_vec(), Vec::new());
         }
         // The members of Raft must all decide alike, so its log has a time that is corrected already.
@@ -155,6 +155,7 @@ impl<B: Backend> Writer<B> {
                 (*pin, value)
             }
             (Planned::Remove, Some(before)) => {
+                mutation.removed_at = now.max(operation.removal_time);
                 mutation.remove_pin(key, &before)?;
                 let value = before.value().to_vec();
                 (before.pin, value)

@@ -40,7 +40,20 @@ pub fn judged_parts(view: &dyn Snapshot, record: &Record) -> Result<Vec<Part>, S
         parts.sort_by_key(|part| part.cid);
         parts.dedup_by_key(|part| part.cid);
     }
+    // A peer that is behind keeps the pins of released shards.
+    if let Some(layout) = record.layout.filter(|_| record.state.has_ended())
+        && is_pinned_without_claim(view, &PinKey::from_cid(&layout.manifest))?
+    {
+        for part in released_parts(view, record, UnixMillis(0))? {
+            parts.extend(is_pinned_without_claim(view, &PinKey::from_cid(&part.cid))?.then_some(part));
+        }
+    }
     Ok(parts)
+}
+
+fn is_pinned_without_claim(view: &dyn Snapshot, key: &PinKey) -> Result<bool, StoreError> {
+    let is_derived = crate::pinset::read::untagged_pin(view, key)?.is_some_and(|pin| pin.is_claimed);
+    Ok(is_derived && !claims::read::on(view, key, None)?.iter().any(Claim::is_live))
 }
 
 /// Reads the parts whose claims have ended `since` then.

@@ -68,6 +68,8 @@ pub(crate) struct Shared {
     pub(super) unstamped: Mutex<BTreeSet<u64>>,
     /// Wakes the job that stamps them.
     pub(crate) needs_stamps: Notify,
+    /// The folders of the disks that are drained.
+    pub(super) drained: Mutex<BTreeSet<PathBuf>>,
     /// The free bytes of each file system, by its device.
     pub(super) available: Mutex<BTreeMap<u64, u64>>,
 }
@@ -328,9 +330,30 @@ impl Disk {
 
     /// Takes the disk out of service. From now on its blocks count as missing.
     pub(super) fn fail(&self, cause: &dyn std::fmt::Display) {
+        self.take_out(cause, false);
+    }
+
+    /// Like [`Disk::fail`], when the node starts. A disk that is not mounted yet may only be late.
+    pub(super) fn fail_at_start(&self, error: &io::Error) {
+        self.take_out(error, error.kind() == io::ErrorKind::NotFound);
+    }
+
+    fn log_outage(&self, cause: &str, is_late: bool) {
+        const OUTAGE: &str = "a disk is out of service; unless it is back within repin_grace_period, its pins are fetched again";
+        let disk = self.config.folder.display();
+        if self.shared.drained.lock().contains(&self.config.folder) {
+            tracing::info!(target: "node", %disk, "a drained disk is gone, and can be taken out of the configuration");
+        } else if is_late {
+            tracing::warn!(target: "node", %disk, cause, "{OUTAGE}");
+        } else {
+            tracing::error!(target: "node", %disk, cause, "{OUTAGE}");
+        }
+    }
+
+    fn take_out(&self, cause: &dyn std::fmt::Display, is_late: bool) {
         let (mut state, cause) = (self.state.lock(), cause.to_string());
         if state.id.take().is_some() || state.fault != cause {
-            tracing::error!(target: "node", disk = %self.config.folder.display(), cause, "a disk is out of service; unless it is back within repin_grace_period, its pins are fetched again");
+            self.log_outage(&cause, is_late);
             state.errors += 1;
             self.shared.outages.fetch_add(1, SeqCst);
         }

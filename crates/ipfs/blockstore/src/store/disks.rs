@@ -96,11 +96,12 @@ impl Disks {
                 empty.for_each(|(disk, _)| list.on_seen(disk_marker::new_id(), &disk.config.folder, false))
             })?;
         }
+        disks.note_drained();
         for disk in disks.all.iter().skip(1) {
             let is_new = disks.list.lock().expected_at(&disk.config.folder).is_none();
             match disks.identify(disk, is_new) {
                 Ok(id) => disk.state.lock().id = Some(id),
-                Err(error) => disk.fail(&error),
+                Err(error) => disk.fail_at_start(&error),
             }
         }
         Ok(disks)
@@ -195,8 +196,17 @@ impl Disks {
         if list != *self.list.lock() {
             list.write(&self.home.config.folder)?;
             *self.list.lock() = list;
+            self.note_drained();
         }
         Ok(())
+    }
+
+    /// Of the disks that have been in one folder, the latest counts.
+    fn note_drained(&self) {
+        let roles =
+            BTreeMap::from_iter(self.list.lock().0.iter().map(|disk| (disk.folder.clone(), disk.role)));
+        let drained = roles.into_iter().filter(|(_, role)| *role == Role::Drained);
+        *self.shared.drained.lock() = drained.map(|(folder, _)| folder).collect();
     }
 
     /// Returns the disk with this ID, if it is in service.

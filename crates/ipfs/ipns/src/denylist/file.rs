@@ -24,8 +24,6 @@ const EMPTY: &str =
 /// When the file is no text, or has an unknown version.
 pub(super) fn read(bytes: &[u8]) -> Result<(Rules, Vec<String>), String> {
     let text = text::decode_lossy(bytes).map_err(|error| error.to_string())?;
-    // These are what is left of UTF-16 that was appended to UTF-8.
-    let text = if text.contains('\0') { text.replace('\0', "").into() } else { text };
     let mut reader = Reader::default();
     // The lines since the last rule. Only a later `---` tells whether they are a header.
     let mut undecided: Vec<(u32, &str)> = Vec::new();

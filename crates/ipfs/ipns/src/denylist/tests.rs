@@ -66,13 +66,14 @@ fn a_list_is_read_as_people_save_it() {
         format!("  \"{one}\",\nipfs://{}\n", cid(2)).into_bytes(),
         format!("{}\n/ipld/{}\n", cid(1), cid(2)).into_bytes(),
         utf16(&format!("{one}\r\n{published}")),
-        [format!("{one}\n").into_bytes(), utf16(&format!("{two}\r\n"))].concat(),
         [b"# Gr\xfc\xdfe\n", format!("{one}\n{two}").as_bytes()].concat(),
     ] {
         let ((rules, notes), shown) = (file::read(&bytes).unwrap(), String::from_utf8_lossy(&bytes));
         let denies = |number| rules.denies(&Root::Block(cid(number).hash().to_bytes()), 0x70, b"");
         assert_eq!(([1, 2, 3].map(denies), notes), ([Some(true), Some(true), None], Vec::new()), "{shown}");
     }
+    let appended = [format!("{one}\n").into_bytes(), utf16(&format!("{two}\r\n"))].concat();
+    assert!(file::read(&appended).is_err_and(|error| error.contains("line 2 has a NUL")));
 }
 
 #[test]

@@ -35,7 +35,9 @@ impl Kubo {
                 Some(run) => run,
                 None => self.open_collection().await?,
             };
-            Ok(run.next().await?.map(|item| (item, Some(run))))
+            let Some(item) = run.next().await? else { return Ok(None) };
+            self.forget_collected(&item).await;
+            Ok(Some((item, Some(run))))
         }))
     }
 

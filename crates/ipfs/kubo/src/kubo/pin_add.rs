@@ -56,7 +56,8 @@ impl Kubo {
             return Ok(());
         }
         let checked = Instant::now();
-        let path = pin_add_path(request);
+        let mut path = pin_add_path(request);
+        path.extend(self.pin_name.iter().flat_map(|name| ["&name=", name]));
         // No deadline is needed: each pin ahead in the queue either finishes or is aborted when it stalls.
         let _turn = self.enter(Lane::Pin, &path, Deadline::within(Duration::MAX)).await?;
         if checked.elapsed() > RECHECK_AFTER && self.holds(request).await? {

@@ -27,6 +27,10 @@ const NOT_PINNED: &str = "not pinned";
 /// Number of CIDs in one request. With more, its first line would be too long for the defaults of a reverse proxy.
 const CIDS_PER_REQUEST: usize = 64;
 
+pub(super) fn says_not_pinned(error: &IpfsError) -> bool {
+    matches!(error, IpfsError::Api { message, .. } if message.trim_end().ends_with(NOT_PINNED))
+}
+
 impl Kubo {
     pub(super) async fn query_pin_status(
         &self,
@@ -47,9 +51,7 @@ impl Kubo {
                     self.list_pins(status).try_any(|pin| std::future::ready(pin.cid == cid)).await?;
                 Ok(if is_listed { status } else { IpfsPinStatus::Unpinned })
             }
-            Err(IpfsError::Api { message, .. }) if message.trim_end().ends_with(NOT_PINNED) => {
-                Ok(IpfsPinStatus::Unpinned)
-            }
+            Err(error) if says_not_pinned(&error) => Ok(IpfsPinStatus::Unpinned),
             answer => answer,
         }
     }

@@ -30,6 +30,9 @@ impl Kubo {
         let Some(from) = request.update_from.filter(|_| request.depth != PinDepth::DIRECT) else {
             return Updated::NothingToStartFrom;
         };
+        if self.would_inherit_other_name(from).await {
+            return Updated::NothingToStartFrom;
+        }
         let updated = match self
             .query_pin_status(from, PinDepth::RECURSIVE, Deadline::within(self.request_timeout))
             .await

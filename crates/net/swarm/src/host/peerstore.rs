@@ -52,8 +52,7 @@ pub(super) fn read(path: &Path) -> io::Result<String> {
     };
     let mut bytes = Vec::new();
     file.take(MAX_FILE).read_to_end(&mut bytes)?;
-    // Decode lossily if the file uses a legacy code page. Addresses are ASCII, so they are unaffected.
-    Ok(text::decode(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes)).into_owned())
+    text::decode_lossy(&bytes).map_err(io::Error::other)
 }
 
 /// Atomically replaces the peerstore file. Does blocking disk I/O.

@@ -1,7 +1,8 @@
 //! Whom a cluster trusts once it has published its secret (reference/trust.md).
 
 use super::{collaborative::open, rotation::add_reaches};
-use cluster_e2e::operator::{json, script, until_ran};
+use cluster_core::invitation::Invitation;
+use cluster_e2e::operator::{json, script, until_ok, until_ran};
 use cluster_testkit::{
     cluster::{Cluster, WATCHFUL},
     peer::{Holder::Node, TestPeer},
@@ -13,13 +14,17 @@ fn reason(peer: &TestPeer, about: &TestPeer) -> String {
     found.map(|entry| entry["reason"].as_str().unwrap().to_owned()).unwrap_or_default()
 }
 
+fn secret_in(invitation: &str) -> String {
+    Invitation::read(invitation).unwrap().secret.unwrap().expose_hex().to_string()
+}
+
 #[test]
 fn neither_a_restore_nor_a_cleanup_makes_the_secret_a_credential_again() {
     let mut cluster = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
     let mut intruder = cluster.make(Node, &WATCHFUL).unwrap();
     let host = &mut cluster.members[0];
     let cid = script(host, "echo text >file; ctl add -Q file; ctl backup before.age >&2").ok();
-    open(host);
+    intruder.peer.set_variable("CLUSTER_SECRET", &secret_in(&open(host)));
     intruder.peer.join(&[host.peer.swarm_address()]);
     intruder.peer.start().unwrap();
     intruder.until("it has the pinset", || Ok(intruder.ctl(&["pin", "ls", &cid]).is_ok())).unwrap();
@@ -83,17 +88,15 @@ fn an_unconfirmed_restriction_holds_the_secret_back_on_every_writer() {
 }
 
 #[test]
-fn the_published_secret_opens_only_earlier_backups() {
+fn the_published_secret_opens_no_backup() {
     let cluster = Cluster::start("crdt", &[Node], &[]).unwrap();
     let host = &cluster.members[0];
     script(host, "ctl pin add --no-status bafkqaaa; ctl backup before.age").ok();
     assert!(script(host, "ctl followers open 2>&1").ok().contains("identity.json"));
     assert!(script(host, "ctl backup after.age 2>&1").ok().contains("a restore needs the identity.json"));
-    let restore = |arguments: &str| {
-        let init = format!(
-            "export CLUSTER_SECRET={}; rm -rf new; $SERVICE -c new init --ipfs embedded",
-            cluster.secret()
-        );
+    let restore = |secret: &str, arguments: &str| {
+        let init =
+            format!("export CLUSTER_SECRET={secret}; rm -rf new; $SERVICE -c new init --ipfs embedded");
         script(
             host,
             &format!(
@@ -101,12 +104,72 @@ fn the_published_secret_opens_only_earlier_backups() {
             ),
         )
     };
-    let earlier = restore("before.age");
-    assert!(
-        earlier.err.contains("trusts whoever has the cluster secret") && earlier.ok().contains("bafkqaaa")
-    );
-    restore("after.age").fails_with("identity.json");
-    assert!(restore("--identity peer/identity.json after.age").ok().contains("bafkqaaa"));
+    let published = secret_in(&open(host));
+    for file in ["before.age", "after.age"] {
+        restore(&published, file).fails_with("identity.json");
+        assert!(
+            restore(&published, &format!("--identity peer/identity.json {file}")).ok().contains("bafkqaaa")
+        );
+    }
+    assert!(restore(cluster.secret(), "before.age").ok().contains("bafkqaaa"));
+}
+
+#[test]
+fn a_published_secret_is_refused_by_raft_and_trusted_by_no_new_folder() {
+    let mut cluster = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
+    let [mut restored, mut intruder] = [(); 2].map(|()| cluster.make(Node, &WATCHFUL).unwrap());
+    let host = &mut cluster.members[0];
+    script(host, "ctl pin add --no-status bafkqaaa; ctl backup before.age").ok();
+    let published = secret_in(&open(host));
+    host.peer.stop().unwrap();
+    script(host, "service state convert --force raft").fails_with("followers close");
+
+    let (identity, file) = (host.peer.base().join("identity.json"), host.path("before.age"));
+    let restore = format!("service state restore --force --identity {identity:?} {file:?}");
+    script(&restored, &format!("export CLUSTER_SECRET={published}; {restore}")).ok();
+    intruder.peer.join(&[restored.peer.swarm_address()]);
+    for member in [&mut restored, &mut intruder] {
+        member.peer.set_variable("CLUSTER_SECRET", &published);
+        member.peer.start().unwrap();
+    }
+    restored.until("it hears the intruder", || Ok(reason(&restored, &intruder) == "unlisted")).unwrap();
+}
+
+#[test]
+fn a_peer_that_has_missed_a_rotation_trusts_no_new_holder_of_the_old_secret() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut thief = cluster.make(Node, &WATCHFUL).unwrap();
+    let [rotating, behind] = &mut cluster.members[..] else { unreachable!() };
+    script(rotating, "echo page >index.html; ctl publish site index.html").ok();
+    let cid = add_reaches(rotating, behind);
+    until_ok(behind, "ctl name export site -o key");
+    until_ok(behind, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
+    behind.peer.stop().unwrap();
+    script(rotating, "ctl secret rotate").ok();
+    rotating.peer.stop().and_then(|()| behind.peer.start()).unwrap();
+
+    thief.peer.join(&[behind.peer.swarm_address()]);
+    thief.peer.start().unwrap();
+    behind.until("it hears the thief", || Ok(reason(behind, &thief) == "stranger")).unwrap();
+    until_ok(&thief, &format!("ctl pin ls {cid}"));
+    assert_ne!(script(&thief, "ctl name export site -o key").code, 0);
+    script(&thief, &format!("ctl pin rm --no-status {cid} || true")).ok();
+
+    rotating.peer.start().unwrap();
+    until_ok(rotating, "ctl secret retire");
+    add_reaches(behind, rotating);
+    for member in [&*rotating, &*behind] {
+        member.ctl(&["pin", "ls", &cid]).unwrap();
+    }
+}
+
+#[test]
+fn a_start_takes_the_folder_from_other_users() {
+    let mut peer = TestPeer::start(Node, &[]).unwrap();
+    peer.peer.stop().unwrap();
+    script(&peer, "chmod 755 peer peer/store").ok();
+    peer.peer.start().unwrap();
+    assert_eq!(script(&peer, "stat -c %a peer peer/store | xargs").ok(), "700 700");
 }
 
 #[test]
@@ -137,7 +200,7 @@ fn opening_asks_first_at_a_terminal() {
     let answer = |text| {
         script(&host, &format!("echo {text} | script -qec \"$CTL --host $REST followers open\" /dev/null"))
     };
-    answer("n").fails_with("This publishes the cluster secret");
+    answer("n").fails_with("This publishes a new cluster secret");
     assert_eq!(json(&host, "/trust")["restricted"], false);
     assert!(answer("y").ok().contains("cluster-follow"));
 }

@@ -46,6 +46,50 @@ async fn a_follower_without_a_limit_unpins_only_what_it_has_pinned() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_follower_leaves_a_pin_that_the_volunteer_has_made_later() {
+    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let (other, own) = (add(&host, "900"), add(&host, "900"));
+    let mut running = follower.start(&[NAME, "run", "--init", &open(&host)]).unwrap();
+    follower.until_listed(&mut running, "both", |list| has(list, &own) && has(list, &other)).await.unwrap();
+    follower.ipfs.ipfs(&["pin", "add", &own]).unwrap();
+    script(&host, &format!("ctl pin rm --no-status {own}; ctl pin rm --no-status {other}")).ok();
+    let has_none = |list: &str| !list.contains(&own) && !list.contains(&other);
+    follower.until_listed(&mut running, "none", has_none).await.unwrap();
+    host.until("the host's is unpinned", || Ok(!follower.ipfs.pins("recursive")?.contains(&other))).unwrap();
+    assert!(follower.ipfs.pins("recursive").unwrap().contains(&own));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_host_reads_its_own_content_from_a_volunteer_and_no_other() {
+    let (mut host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let shared = add(&host, "600000");
+    script(&host, "echo diary >private").ok();
+    let private = follower.ipfs.ipfs(&["add", "-Q", host.path("private").to_str().unwrap()]).unwrap();
+    let private = private.trim();
+    let mut running = follower.start(&[NAME, "run", "--init", &open(&host)]).unwrap();
+    follower.until_listed(&mut running, "the pin", |list| has(list, &shared)).await.unwrap();
+
+    host.peer.stop().unwrap();
+    script(&host, "rm -r peer/blocks").ok();
+    host.peer.start().unwrap();
+    host.ctl(&["pin", "add", "--no-status", private]).unwrap();
+    follower.until_listed(&mut running, "the host's pin of it", |list| has(list, private)).await.unwrap();
+    until_ok(&host, &format!("ctl get --force -o copy {shared} && cmp copy file"));
+    assert_ne!(script(&host, &format!("timeout 5 $CTL --host $REST get -o stolen {private}")).code, 0);
+    assert!(host.own_blocks(private).is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_volunteer_passes_spot_checks_of_blocks_that_the_cluster_has_not_sent() {
+    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let cid = add(&host, "600000");
+    follower.ipfs.ipfs(&["add", host.path("file").to_str().unwrap()]).unwrap();
+    let mut running = follower.start(&[NAME, "run", "--init", &open(&host)]).unwrap();
+    follower.until_listed(&mut running, "the pin", |list| has(list, &cid)).await.unwrap();
+    until_ok(&host, "ctl followers ls | grep PASSED");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_follower_takes_no_more_while_kubo_cannot_collect() {
     let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
     // A pin that lacks its block makes Kubo abort each collection.

@@ -31,7 +31,9 @@ fn init_protects_all_three_apis_and_the_doctor_names_each_open_one() {
         "--join",
         &invite(),
     ]));
-    assert!(joined.err.contains("this peer has none"), "{joined:?}");
+    assert!(joined.err.contains("passwords of the inviting peer"), "{joined:?}");
+    let invited = fs::read_to_string(half.path("open/service.toml")).unwrap();
+    assert_eq!(invited.matches("\"word\"").count(), 3, "an API lacks the password");
     fs::write(&users, "ann:later").unwrap();
     let mut remedy = std::process::Command::new(&program);
     let set =

@@ -45,6 +45,19 @@ tests:
       - expr: *firing
         eval_time: 125m
         exp_samples: []
+  - name: a pin loses its last copy while another one arrives
+    interval: 1m
+    input_series:
+      - {series: 'ipfscluster_content_pins_no_copy{job="cluster", instance="a"}', values: 1x9 2x9}
+      - {series: 'ipfscluster_content_pins_arriving{job="cluster", instance="a"}', values: 1x19}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="ClusterContentHasNoCopy"}', value: 1}
   - name: only a Kubo can be down
     interval: 1m
     input_series:

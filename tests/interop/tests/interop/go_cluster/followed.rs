@@ -126,3 +126,22 @@ async fn a_go_follower_takes_the_published_configuration_and_is_listed_as_unchec
     };
     host.until("it follows", follows).unwrap_or_else(|error| panic!("{}\n{error}", running.log().unwrap()));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs go-cluster"]
+async fn a_go_follower_that_is_known_at_the_opening_is_named_because_it_would_stay_trusted() {
+    let host = TestPeer::with_kubo(&[("CLUSTER_CRDT_REBROADCASTINTERVAL", "2s")]).unwrap();
+    let server = FileServer::start(&cluster_testkit::follower::published(&host).unwrap()).unwrap();
+    let mut follower =
+        Follower::beside_kubo(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap()).unwrap();
+    follower.program = GoPrograms::given().unwrap().follow;
+    let _running = follower.start(&[NAME, "run", "--init", &server.url("/follow.json")]).unwrap();
+    let trusted =
+        || Ok::<_, anyhow::Error>(host.ctl(&["peers", "ls", "--all"])?.matches("Trusted: ").count());
+    host.until("it is known", || Ok(trusted()? == 2)).unwrap();
+
+    let refusal = host.ctl(&["followers", "open"]).unwrap_err().to_string();
+    assert!(refusal.contains("even if it only follows") && refusal.contains("--force"), "{refusal}");
+    host.ctl(&["followers", "open", "--force"]).unwrap();
+    assert!(host.rest_text("/trust").unwrap().contains("known-at-opening"));
+}

@@ -108,7 +108,10 @@ fn a_sharded_upload_to_a_peer_that_is_behind_weakens_neither_form() {
     first.peer.stop().unwrap();
     second.peer.start().unwrap();
     for (text, _) in forms {
-        until_ok(second, &format!("echo {text} | {SCRATCH} --shard -"));
+        // As a job would that runs again and again.
+        for _ in 0..2 {
+            until_ok(second, &format!("echo {text} | {SCRATCH} --shard -"));
+        }
     }
     first.peer.start().unwrap();
     for (root, kind) in roots.iter().zip(["PIN", "META-PIN"]) {
@@ -131,6 +134,78 @@ fn a_sharded_upload_to_a_peer_that_is_behind_strengthens_a_whole_pin_and_leaves_
         until_ok(member, &format!("ctl pin ls {root} | grep 'archive | PIN .* 1--2 .*Exp: ∞'"));
         until_ok(member, "test $(service state export | wc -l) = 1; ctl health content");
     }
+}
+
+/// Runs a script on each of two peers while the other is off, and then starts both.
+fn apart(archive: &mut Archive, on_first: &str, on_second: &str) {
+    let [first, second] = &mut archive.cluster.members[..] else { unreachable!() };
+    second.peer.stop().unwrap();
+    until_ok(first, on_first);
+    first.peer.stop().and_then(|()| second.peer.start()).unwrap();
+    until_ok(second, on_second);
+    first.peer.start().unwrap();
+}
+
+fn until_all_show(archive: &Archive, check: &str) {
+    // A marker from each side shows that they have met.
+    for (member, marker) in archive.cluster.members.iter().zip(["bafkqaalb", "bafkqaalc"]) {
+        until_ok(member, &format!("ctl pin add --no-status {marker}"));
+    }
+    for member in &archive.cluster.members {
+        until_ok(member, &format!("ctl pin ls bafkqaalb; ctl pin ls bafkqaalc; ctl health content; {check}"));
+    }
+}
+
+#[test]
+fn a_tenant_sees_and_restores_the_archive_among_two_requests() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let token = tenant(archive.peer(), "acme", "--replication 1");
+    let acme = format!("export CLUSTER_TOKEN={token};");
+    until_ok(&archive.cluster.members[1], &format!("{acme} ctl pin ls"));
+    apart(
+        &mut archive,
+        &format!("{acme} echo survey | ctl add -Q --name archive - >root"),
+        &format!("{acme} echo survey | {SCRATCH} -"),
+    );
+    let shows_archive = "ctl pin ls --tenant acme | grep 'archive.*Exp: ∞'";
+    until_all_show(&archive, shows_archive);
+    archive.run(&format!("{acme} ctl pin rm --no-status $(cat root); ctl pin restore $(cat root)"));
+    archive.until(shows_archive);
+    archive.run("ctl tenant rm --force acme");
+    archive.until("ctl pin ls --removed | grep $(cat root)");
+    archive.run("ctl tenant restore acme");
+    archive.until(shows_archive);
+}
+
+#[test]
+fn no_upload_on_a_peer_that_is_behind_weakens_a_pin_that_has_other_claims() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let publish = |text: &str| format!("echo {text} >{text}; ctl publish -r 1 {text} {text};");
+    let pin = |text: &str| format!("echo {text} | ctl add -Q --name archive - >{text}.cid;");
+    let scratch = |text: &str| format!("echo {text} | {SCRATCH} -;");
+    archive.run(&format!("{} {} {}", publish("known"), publish("lifted"), scratch("lifted")));
+    until_ok(&archive.cluster.members[1], "test $(ctl pin ls | wc -l) = 2; ctl pin ls | grep scratch");
+    apart(
+        &mut archive,
+        &[pin("known"), pin("lifted"), pin("unknown"), publish("unknown")].concat(),
+        &["known", "lifted", "unknown"].map(scratch).concat(),
+    );
+    until_all_show(&archive, ":");
+    for name in ["known", "lifted", "unknown"] {
+        archive.run(&format!("ctl name rm --force {name}"));
+    }
+    until_all_show(&archive, "test $(ctl pin ls | grep -c 'archive.*Exp: ∞') = 3");
+}
+
+#[test]
+fn a_plain_upload_of_a_sharded_root_wins_over_a_removal_that_it_has_not_seen() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let root = archive.run("echo survey | ctl add -Q --shard --rmin 1 --rmax 2 --wait -");
+    until_ok(&archive.cluster.members[1], &format!("ctl pin ls {root}"));
+    let remove =
+        format!("ctl pin rm --no-status {root} || true; test -z \"$(ctl pin ls --health below-minimum)\"");
+    apart(&mut archive, &remove, "echo survey | ctl add -Q --rmin 1 --rmax 2 -");
+    until_all_show(&archive, &format!("ctl pin ls {root} | grep META-PIN"));
 }
 
 #[test]

@@ -1,0 +1,59 @@
+//! Nothing looks better than it is, and a healthy cluster raises no alarm (reference/copies.md#is-the-content-safe).
+
+use cluster_e2e::operator::{
+    PINNING, Ran, answer, ctl, script, script_of, script_with_ipfs, tenant, until_ok, until_ran,
+};
+use cluster_testkit::{
+    cluster::{Cluster, WATCHFUL},
+    peer::{Holder::Node, TestPeer},
+};
+
+#[test]
+fn a_tenants_list_does_not_call_a_pin_without_a_copy_pinned() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let [asked, holder] = &mut cluster.members[..] else { unreachable!() };
+    holder.ctl(&["peers", "drain", asked.peer.id()]).unwrap();
+    let token = tenant(holder, "acme", "--replication 1");
+    let cid = script_of(holder, &token, "echo text | ctl add -Q --wait -").ok();
+    let is_listed_as_pinned = |asked: &TestPeer| answer(asked, PINNING, &token, "GET /pins").1.contains(&cid);
+    asked.until("it is pinned", || Ok(is_listed_as_pinned(asked))).unwrap();
+
+    holder.peer.kill().and_then(|()| asked.peer.stop()).unwrap();
+    asked.peer.shift_clock("+1h");
+    asked.peer.start().unwrap();
+    let (status, list) = answer(asked, PINNING, &token, "GET /pins?status=queued,pinning,failed");
+    assert!(status == 200 && list.contains(&cid), "{list}");
+    assert!(!is_listed_as_pinned(asked));
+}
+
+#[test]
+fn a_kubo_that_is_full_of_other_blocks_is_a_problem() {
+    let peer = TestPeer::with_kubo(&WATCHFUL).unwrap();
+    peer.ipfs.add_random(2_000_000).unwrap();
+    peer.ipfs.ipfs(&["config", "Datastore.StorageMax", "1MB"]).unwrap();
+    let health = || ctl(&peer.peer, &["health", "content"]).out;
+    peer.until("it is full", || Ok(health().contains("is full, and gets no new pins"))).unwrap();
+}
+
+#[test]
+fn a_peer_that_was_removed_while_it_was_off_says_so() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let [staying, removed] = &mut cluster.members[..] else { unreachable!() };
+    removed.peer.stop().unwrap();
+    staying.ctl(&["peers", "rm", "--forget", "--force", removed.peer.id()]).unwrap();
+    removed.peer.start().unwrap();
+    for command in ["ctl health content", "ctl peers ls --all"] {
+        let says_removed = |ran: Ran| ran.code != 0 && (ran.out + &ran.err).contains("removed");
+        until_ran(removed, command, || script(removed, command), says_removed);
+    }
+}
+
+#[test]
+fn steady_writes_to_a_file_system_raise_no_alarm() {
+    let factors = [("CLUSTER_REPLICATIONFACTORMIN", "2"), ("CLUSTER_REPLICATIONFACTORMAX", "2")];
+    let cluster = Cluster::start("crdt", &[Node; 2], &factors).unwrap();
+    let peer = &cluster.members[0];
+    until_ok(peer, "ctl health content");
+    let write = "echo $round | ipfs files write --create --truncate /note";
+    script_with_ipfs(peer, &format!("for round in $(seq 20); do {write}; ctl health content; done")).ok();
+}
