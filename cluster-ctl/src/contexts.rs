@@ -61,7 +61,7 @@ impl Contexts {
     }
 
     /// Applies `change` to the file. No copy is kept, because a removed password is to be gone.
-    pub(crate) fn update(change: impl Fn(&mut Self) -> Result<(), Failure>) -> Result<(), Failure> {
+    pub(crate) fn update(mut change: impl FnMut(&mut Self) -> Result<(), Failure>) -> Result<(), Failure> {
         let path = path().ok_or_else(|| {
             Failure::client("storing contexts", format!("set {} or XDG_CONFIG_HOME", platform::HOME_VARIABLE))
         })?;

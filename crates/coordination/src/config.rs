@@ -181,6 +181,8 @@ pub struct PeerSettings {
     pub trusted: Option<Vec<String>>,
     /// The IDs of the peers that were removed with `peers rm --forget`.
     pub removed: Vec<String>,
+    /// Whether it is sure to have missed no rotation of the secret.
+    pub is_in_touch: bool,
     /// Whether `enable_relay_hop` is off.
     pub refuses_to_relay: bool,
     /// Whether its restriction of trust is not on disk yet.

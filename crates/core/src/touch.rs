@@ -23,13 +23,15 @@ pub struct Touch {
     patience: Duration,
     behind_since: Option<UnixMillis>,
     has_met: bool,
+    /// See [`Touch::is_sure`].
+    is_sure: bool,
     writers: BTreeMap<PeerId, Writer>,
 }
 
 impl Touch {
     /// Begins at the start of the peer, which has then heard from nobody.
     pub fn new(now: UnixMillis, patience: Duration) -> Self {
-        Self { patience, behind_since: Some(now), has_met: false, writers: BTreeMap::new() }
+        Self { patience, behind_since: Some(now), has_met: false, is_sure: false, writers: BTreeMap::new() }
     }
 
     /// Takes in all writers, each with whether it is present. Returns whether one of them is new.
@@ -72,6 +74,7 @@ impl Touch {
     }
 
     fn fall_behind(&mut self, now: UnixMillis) {
+        self.is_sure = false;
         if !self.is_behind(now) {
             self.behind_since = Some(now);
             self.writers.values_mut().for_each(|writer| writer.vouches = false);
@@ -81,6 +84,17 @@ impl Touch {
     /// Returns whether this peer's word counts. One that is in touch only because it was alone knows nothing of a cluster.
     pub fn may_vouch(&self, now: UnixMillis) -> bool {
         !self.is_behind(now) && !self.has_met_nobody()
+    }
+
+    /// Returns whether this peer is in touch by evidence, and not because it has stopped waiting. Two peers that have missed the
+    /// same change may vouch for each other after that.
+    pub fn is_sure(&self, now: UnixMillis) -> bool {
+        self.is_sure && self.may_vouch(now)
+    }
+
+    /// Notes that all writers that matter were reached, or one that [is sure](Touch::is_sure).
+    pub fn on_sure(&mut self) {
+        self.is_sure = true;
     }
 
     /// Notes that `peer` was in touch before this peer got its changes.

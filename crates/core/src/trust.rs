@@ -283,6 +283,11 @@ impl TrustSet {
         }
     }
 
+    /// Returns what was [noted](TrustSet::note_contact) last.
+    pub fn is_in_touch(&self) -> bool {
+        self.state.read().is_in_touch
+    }
+
     /// Makes `peer` no stranger, because the operator or a writer has named it.
     pub fn introduce(&self, peer: PeerId) {
         if let Some(familiar) = self.state.write().record.familiar.as_mut().filter(|all| !all.is_empty()) {

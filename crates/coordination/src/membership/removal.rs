@@ -189,7 +189,14 @@ impl Membership {
                 )));
             }
             if !risk.left_behind.is_empty() {
-                return Err(refused(risk.left_behind.join("; ")));
+                // Whoever overrides this refusal must know all that it gives up.
+                let mut obstacles = risk.left_behind.clone();
+                obstacles.extend(match risk.roots().pins(at_risk) {
+                    0 => None,
+                    1 => Some("1 pin is at risk".to_owned()),
+                    pins => Some(format!("{pins} pins are at risk")),
+                });
+                return Err(refused(obstacles.join("; ")));
             }
             match &risk.doubt {
                 Some(doubt) if since.elapsed() >= PATIENCE => {

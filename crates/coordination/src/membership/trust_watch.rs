@@ -94,7 +94,8 @@ impl TrustWatch {
                 tracing::warn!(
                     target: "cluster", %peer,
                     "a trusted member does not trust this peer, so it ignores local pins and unpins. On the \
-                     remote member, add the local peer's ID to the setting consensus.crdt.trusted_peers"
+                     remote member, add the local peer's ID to the setting consensus.crdt.trusted_peers. If that is \"*\", \
+                     `cluster-ctl peers ls --all` there says what to do"
                 );
             }
         }

@@ -100,9 +100,14 @@ impl Roster {
     }
 
     async fn would_relay(&self, peer: PeerId) -> bool {
+        self.settings_of(peer).await.is_some_and(|theirs| !theirs.follower && !theirs.refuses_to_relay)
+    }
+
+    /// Returns `None` if `peer` does not answer.
+    pub(crate) async fn settings_of(&self, peer: PeerId) -> Option<PeerSettings> {
         let calls = self.calls(peer);
         let asked = timeout(QUERY_TIMEOUT, PeerQuery::Settings.ask::<PeerSettings>(self.local, &*calls));
-        matches!(asked.await, Ok(Ok(theirs)) if !theirs.follower && !theirs.refuses_to_relay)
+        asked.await.ok()?.ok()
     }
 
     /// Asks `peers` for their routes. If the two ends of a link disagree, the worse report counts.

@@ -92,6 +92,7 @@ impl Assembly {
         jobs.run_until_stop("contact", OnEnd::Stop, self.peer.sync_status.clone().watch());
         jobs.run_until_stop("secret", OnEnd::Stop, self.peer.secrets.clone().run());
         let removal = super::removal_watch::RemovalWatch {
+            is_follower: config.cluster.follower_mode,
             local: prepared.identity.id(),
             peer: self.peer.clone(),
             network: self.swarm.network(),

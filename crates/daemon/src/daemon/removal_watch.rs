@@ -1,6 +1,6 @@
 //! Finds out whether this peer was removed while it was off. The others then refuse its identity, so it asks as a visitor.
 
-use crate::visiting::visit;
+use crate::visiting::{VisitError, visit};
 use cluster_coordination::{Peer, PeerQuery, PeerSettings};
 use cluster_core::{Backoff, PeerId, keyring::Keyring, ports::Network};
 use std::{sync::Arc, time::Duration};
@@ -14,6 +14,7 @@ const ASKED: usize = 3;
 
 pub(super) struct RemovalWatch {
     pub(super) local: PeerId,
+    pub(super) is_follower: bool,
     pub(super) peer: Arc<Peer>,
     pub(super) network: Arc<dyn Network>,
     pub(super) keyring: Option<Arc<Keyring>>,
@@ -34,7 +35,9 @@ impl RemovalWatch {
             lonely_rounds += 1;
             writers.sort_by_cached_key(|_| cluster_runtime::random());
             for writer in writers.into_iter().take(ASKED) {
-                if let Ok(Some(is_removed)) = timeout(ANSWER_LIMIT, self.is_removed_by(writer)).await {
+                if let Ok(Some(is_removed)) =
+                    timeout(ANSWER_LIMIT, self.is_removed_by(writer, lonely_rounds > 1)).await
+                {
                     self.peer.sync_status.note_removal(is_removed);
                     break;
                 }
@@ -42,10 +45,14 @@ impl RemovalWatch {
         }
     }
 
-    /// Returns `None` if `writer` does not answer.
-    async fn is_removed_by(&self, writer: PeerId) -> Option<bool> {
+    /// Returns `None` if `writer` does not answer. This peer `has_waited` if it has had time to connect under its own identity.
+    async fn is_removed_by(&self, writer: PeerId, has_waited: bool) -> Option<bool> {
         let secret = self.keyring.as_ref().map(|keyring| keyring.current());
-        let (calls, _) = visit(secret.as_ref(), writer, &self.network.addresses_of(&writer)).await.ok()?;
+        let calls = match visit(secret.as_ref(), writer, &self.network.addresses_of(&writer)).await {
+            // After a rotation, the old secret admits no visitor, but every writer that was not removed.
+            Err(VisitError::NotAdmitted(_)) if has_waited && !self.is_follower => return Some(true),
+            visited => visited.ok()?.0,
+        };
         let settings: PeerSettings = PeerQuery::Settings.ask(self.local, &*calls).await.ok()?;
         Some(settings.removed.contains(&self.local.to_string()))
     }

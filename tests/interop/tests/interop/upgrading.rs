@@ -4,3 +4,4 @@ mod history;
 mod shards;
 mod tables;
 mod tenants;
+mod volunteers;

@@ -77,7 +77,7 @@ impl SyncStatus {
         let rotation = self.roster.rows().get::<SecretRotation>(&());
         let admits_old_secret =
             self.keyring.as_ref().zip(rotation).is_some_and(|(keyring, newest)| keyring.lags_behind(&newest));
-        let is_in_touch = self.state.touch.lock().may_vouch(steady_now()) && !admits_old_secret;
+        let is_in_touch = self.state.touch.lock().is_sure(steady_now()) && !admits_old_secret;
         self.tables.trust.note_contact(is_in_touch, writers.keys().copied());
     }
 
@@ -125,7 +125,31 @@ impl SyncStatus {
             }
         }
         self.publish();
+        self.rule_out_missed_rotation(&writers).await;
         self.note_contact(&writers);
+    }
+
+    /// A writer that stays off may have rotated the secret, however long this peer has waited. Go peers cannot.
+    async fn rule_out_missed_rotation(&self, writers: &BTreeMap<PeerId, bool>) {
+        let roster = &self.roster;
+        let missed = {
+            let touch = self.state.touch.lock();
+            if roster.is_raft || touch.is_sure(steady_now()) || !touch.may_vouch(steady_now()) {
+                return;
+            }
+            touch.missed()
+        };
+        let may_rotate = |writer: &&PeerId| !roster.runs_earlier_release(writer);
+        let reached = writers.keys().filter(may_rotate).filter(|writer| !missed.contains(writer));
+        let is_sure = match reached.min_by_key(|_| random()) {
+            // A follower has no guarded rows, and nobody merges from it.
+            _ if roster.is_follower || !missed.iter().any(|writer| may_rotate(&writer)) => true,
+            Some(witness) => roster.settings_of(*witness).await.is_some_and(|theirs| theirs.is_in_touch),
+            None => false,
+        };
+        if is_sure {
+            self.state.touch.lock().on_sure();
+        }
     }
 
     fn says_it_is_in_touch(&self, writer: &PeerId) -> bool {

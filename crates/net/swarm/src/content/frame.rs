@@ -176,7 +176,11 @@ pub(crate) async fn read_reply(
     loop {
         let answer = match read_number(stream).await? {
             KEEPALIVE => continue,
-            END if reply.answers.is_empty() => return Err(invalid("the peer cannot read its blocks")),
+            END if reply.answers.is_empty() => {
+                return Err(invalid(
+                    "the peer cannot read its blocks, or is a volunteer that gives them only on its Kubo's network",
+                ));
+            }
             END => break,
             _ if reply.answers.len() == request.cids.len() || bytes >= MAX_BLOCK => {
                 return Err(invalid("the reply is too long"));

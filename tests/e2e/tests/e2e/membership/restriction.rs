@@ -164,6 +164,28 @@ fn a_peer_that_has_missed_a_rotation_trusts_no_new_holder_of_the_old_secret() {
 }
 
 #[test]
+fn two_peers_that_have_missed_a_rotation_do_not_wait_their_doubt_out() {
+    let variables = [WATCHFUL[0], WATCHFUL[1], ("CLUSTER_CATCHUPTIMEOUT", "3s")];
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &variables).unwrap();
+    let mut newcomer = cluster.make(Node, &WATCHFUL).unwrap();
+    let [absent, first, second] = &mut cluster.members[..] else { unreachable!() };
+    for member in [&*first, &*second] {
+        until_ok(member, &format!("grep -q {} peer/trust.json", absent.peer.id()));
+    }
+    for member in [&mut *first, &mut *second, &mut *absent] {
+        member.peer.stop().unwrap();
+    }
+    first.peer.start().and_then(|()| second.peer.start()).unwrap();
+    // A collection is refused until the peer has stopped waiting.
+    until_ok(first, "ctl ipfs gc --local");
+    newcomer.peer.join(&[first.peer.swarm_address()]);
+    newcomer.peer.start().unwrap();
+    first.until("it hears the newcomer", || Ok(reason(first, &newcomer) == "stranger")).unwrap();
+    absent.peer.start().unwrap();
+    first.until("it trusts the newcomer", || Ok(reason(first, &newcomer) == "has-secret")).unwrap();
+}
+
+#[test]
 fn a_start_takes_the_folder_from_other_users() {
     let mut peer = TestPeer::start(Node, &[]).unwrap();
     peer.peer.stop().unwrap();
@@ -178,7 +200,7 @@ fn the_others_resync_from_a_restored_peer_with_a_new_identity() {
     let mut new = cluster.make(Node, &WATCHFUL).unwrap();
     let [lost, other] = &mut cluster.members[..] else { unreachable!() };
     let (cid, file) = (add_reaches(lost, other), new.path("backup.age"));
-    open(lost);
+    new.peer.set_variable("CLUSTER_SECRET", &secret_in(&open(lost)));
     script(lost, &format!("ctl backup {file:?}")).ok();
     lost.peer.kill().and_then(|()| other.peer.stop()).unwrap();
     let identity = other.peer.base().join("identity.json");

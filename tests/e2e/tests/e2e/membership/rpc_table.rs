@@ -178,6 +178,26 @@ async fn every_method_has_the_outcome_of_the_table() {
     assert!(wrong.is_empty(), "{}\n{}", wrong.join("\n"), called.logs());
 }
 
+#[tokio::test]
+async fn a_peer_that_may_have_missed_a_rotation_refuses_a_stranger_as_any_untrusted_caller() {
+    let mut cluster = honest_cluster(Trust::Everybody, &[]);
+    cluster.members.iter_mut().for_each(|member| member.peer.start().unwrap());
+    cluster.until_all_see(2).await.unwrap();
+    let record = cluster.members[0].peer.base().join("trust.json");
+    let knows_other = || Ok(std::fs::read_to_string(&record).is_ok_and(|text| text.contains(cluster.id(1))));
+    cluster.members[0].until("it has noted the other writer", knows_other).unwrap();
+    cluster.members.iter_mut().for_each(|member| member.peer.stop().unwrap());
+    cluster.members[0].peer.start().unwrap();
+
+    let stranger = RawPeer::meet(cluster.secret(), cluster.members[0].peer.swarm_address()).await.unwrap();
+    let (cid, other) = (made_up_cid(7).unwrap(), id_bytes(cluster.id(1)));
+    for (row, method) in METHODS.iter().enumerate().filter(|(row, _)| TABLE[*row].1[0] == Refused) {
+        let call = method.call(&cid, &other);
+        let answer = stranger.call(RawPeer::CALLS, &call, method.streams).await.unwrap();
+        assert_eq!(outcome(row, &answer), Ok(Refused), "{}", method.name);
+    }
+}
+
 /// Returns a peer ID's bytes.
 fn id_bytes(id: &str) -> Vec<u8> {
     cluster_client::parse_peer_id(id).unwrap().to_bytes()

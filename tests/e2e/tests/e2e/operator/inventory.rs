@@ -28,8 +28,8 @@ fn expected(kind: StateKind, procedure: Procedure) -> Outcome {
         (Health, MfsRoots) => Named("the latest files of the operator"),
         (Health, GuardedTables) => Named("are on only 1 of the running peers"),
         (Health | Drain | PeersRm, UnpinnedUploads) => Named("an upload whose pin is yet to come"),
-        (Health | Drain, KuboMfs) => Named("has its own files (MFS)"),
-        (Health | Drain, KuboKeys) => Named("has its own IPNS keys"),
+        (Health | Drain | PeersRm, KuboMfs) => Named("has its own files (MFS)"),
+        (Health | Drain | PeersRm, KuboKeys) => Named("has its own IPNS keys"),
         (Drain | PeersRm, Pins | SurplusCopies | UnsentChanges | MfsRoots | GuardedTables) => Kept,
 
         (TenantRm, Pins) => Named(" pins; "),
@@ -47,7 +47,7 @@ fn expected(kind: StateKind, procedure: Procedure) -> Outcome {
         (Export, GuardedTables) => Named("leaves out the tables"),
         (Backup, KuboMfs) => Named("(MFS) of the Kubo"),
         (Backup, KuboKeys) => Named("`ipfs key export` saves them"),
-        (PeersRm | TenantRm | Export | Convert, KuboMfs | KuboKeys) => Kept,
+        (TenantRm | Export | Convert, KuboMfs | KuboKeys) => Kept,
         (MoveToKubo, KuboMfs | KuboKeys) => Absent,
 
         (MoveToNode, Pins | SurplusCopies | UnsentChanges | UnpinnedUploads | GuardedTables) => Kept,
@@ -62,7 +62,7 @@ fn expected(kind: StateKind, procedure: Procedure) -> Outcome {
 }
 
 /// The columns that share a cluster. Only the last of each may destroy the peer.
-const SCENES: [(Holder, &[Procedure]); 10] = [
+const SCENES: [(Holder, &[Procedure]); 11] = [
     (Node, &[Health]),
     (Node, &[TenantRm, Drain]),
     (Node, &[PeersRm]),
@@ -70,7 +70,8 @@ const SCENES: [(Holder, &[Procedure]); 10] = [
     (Node, &[MoveToKubo]),
     (Kubo, &[Health]),
     (Kubo, &[Drain]),
-    (Kubo, &[Export, TenantRm, Convert, Backup, PeersRm]),
+    (Kubo, &[PeersRm]),
+    (Kubo, &[Export, TenantRm, Convert, Backup]),
     (Kubo, &[MoveToNode]),
     (Kubo, &[Adopt]),
 ];

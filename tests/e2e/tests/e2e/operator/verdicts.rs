@@ -15,7 +15,8 @@ fn a_tenants_list_does_not_call_a_pin_without_a_copy_pinned() {
     holder.ctl(&["peers", "drain", asked.peer.id()]).unwrap();
     let token = tenant(holder, "acme", "--replication 1");
     let cid = script_of(holder, &token, "echo text | ctl add -Q --wait -").ok();
-    let is_listed_as_pinned = |asked: &TestPeer| answer(asked, PINNING, &token, "GET /pins").1.contains(&cid);
+    let is_listed_as_pinned =
+        |asked: &TestPeer| answer(asked, PINNING, &token, "GET /pins?status=pinned").1.contains(&cid);
     asked.until("it is pinned", || Ok(is_listed_as_pinned(asked))).unwrap();
 
     holder.peer.kill().and_then(|()| asked.peer.stop()).unwrap();
@@ -37,13 +38,23 @@ fn a_kubo_that_is_full_of_other_blocks_is_a_problem() {
 
 #[test]
 fn a_peer_that_was_removed_while_it_was_off_says_so() {
+    a_removed_peer_says_so(":");
+}
+
+#[test]
+fn a_removed_peer_says_so_after_a_rotation_too() {
+    a_removed_peer_says_so("ctl secret rotate");
+}
+
+fn a_removed_peer_says_so(next_step: &str) {
     let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
     let [staying, removed] = &mut cluster.members[..] else { unreachable!() };
     removed.peer.stop().unwrap();
     staying.ctl(&["peers", "rm", "--forget", "--force", removed.peer.id()]).unwrap();
+    script(staying, next_step).ok();
     removed.peer.start().unwrap();
     for command in ["ctl health content", "ctl peers ls --all"] {
-        let says_removed = |ran: Ran| ran.code != 0 && (ran.out + &ran.err).contains("removed");
+        let says_removed = |ran: Ran| ran.code != 0 && (ran.out + &ran.err).contains("was removed");
         until_ran(removed, command, || script(removed, command), says_removed);
     }
 }

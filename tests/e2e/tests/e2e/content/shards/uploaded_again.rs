@@ -167,7 +167,7 @@ fn a_tenant_sees_and_restores_the_archive_among_two_requests() {
         &format!("{acme} echo survey | ctl add -Q --name archive - >root"),
         &format!("{acme} echo survey | {SCRATCH} -"),
     );
-    let shows_archive = "ctl pin ls --tenant acme | grep 'archive.*Exp: ∞'";
+    let shows_archive = "ctl pin ls --tenant acme | grep archive | grep 'Exp: ∞'";
     until_all_show(&archive, shows_archive);
     archive.run(&format!("{acme} ctl pin rm --no-status $(cat root); ctl pin restore $(cat root)"));
     archive.until(shows_archive);
@@ -180,8 +180,9 @@ fn a_tenant_sees_and_restores_the_archive_among_two_requests() {
 #[test]
 fn no_upload_on_a_peer_that_is_behind_weakens_a_pin_that_has_other_claims() {
     let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
-    let publish = |text: &str| format!("echo {text} >{text}; ctl publish -r 1 {text} {text};");
-    let pin = |text: &str| format!("echo {text} | ctl add -Q --name archive - >{text}.cid;");
+    let publish =
+        |text: &str| format!("ctl publish -r 1 {text} /ipfs/$(echo {text} | ctl add -Q --no-pin -);");
+    let pin = |text: &str| format!("echo {text} | ctl add -Q --name archive -;");
     let scratch = |text: &str| format!("echo {text} | {SCRATCH} -;");
     archive.run(&format!("{} {} {}", publish("known"), publish("lifted"), scratch("lifted")));
     until_ok(&archive.cluster.members[1], "test $(ctl pin ls | wc -l) = 2; ctl pin ls | grep scratch");

@@ -112,8 +112,7 @@ impl Scene {
         match procedure {
             Procedure::Health | Procedure::Drain | Procedure::PeersRm => {
                 subject.peer.kill().unwrap();
-                // `peers rm` is no verdict on Kubo.
-                subject.ipfs.kubo.take_if(|_| *procedure != Procedure::PeersRm);
+                subject.ipfs.kubo = None;
                 return;
             }
             Procedure::Adopt => return subject.ipfs.kubo = None,
