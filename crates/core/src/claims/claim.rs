@@ -16,7 +16,7 @@ pub(super) const FORCED: &str = "the operator of the cluster has removed this co
 /// plain pin does. It wins over [amendments](super::read::amendments), each of which adds at most one.
 pub(super) const UNPIN_STEP: u64 = 32;
 
-/// The same for an upload that leaves an expiry as it is. It wins over an unpin, but not over an edit, which may lift the expiry.
+/// The same for an upload after which the pin still expires. It wins over an unpin, but not over an edit, which may lift the expiry.
 pub(super) const UPLOAD_STEP: u64 = 2 * UNPIN_STEP;
 
 /// Identifies one of an owner's claims: the CID and [`Claim::request`].

@@ -515,12 +515,11 @@ impl Draft<'_> {
         } else {
             return Ok(None);
         };
-        let mut old =
+        let old =
             crate::tables::staged_version(self.setting.staged, &name)?.filter(|old| !old.val.is_empty());
-        if step == UPLOAD_STEP {
-            let is_repeated = |old: Claim| old.is_live() && !claim.pin.is_weakened_by(&old.pin);
-            old.take_if(|old| !Claim::decode(&old.val).is_some_and(is_repeated));
-        }
+        // An upload that pins anew follows no version.
+        let old =
+            old.filter(|old| step != UPLOAD_STEP || Claim::decode(&old.val).is_some_and(|old| old.is_live()));
         Ok(old.map(|Version { marker: (time, author), .. }| (time.saturating_add(step), author)))
     }
 }

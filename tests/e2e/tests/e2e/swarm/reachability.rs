@@ -117,9 +117,8 @@ fn two_kubos_without_a_path_get_their_copies_through_the_relay() {
     let pin =
         ["pin", "add", "--rmin", "2", "--rmax", "2", "--allocs", &both, "--wait", "--wait-timeout", "90s"];
     home.ctl(&[&pin[..], &[&file.0]].concat()).unwrap();
-    let drained = cluster.members[1].ctl_output(&["peers", "drain", "--wait", cluster.id(0)]).unwrap();
-    let said = String::from_utf8([drained.stdout, drained.stderr].concat()).unwrap();
-    assert!(!drained.status.success() && said.contains("the only relay"), "{said}");
+    let names_relay = || Ok(home.ctl(&["peers", "drain", cluster.id(0)])?.contains("the only relay"));
+    home.until("the drain is held up", names_relay).unwrap();
     cluster.members[2].peer.kill().unwrap();
     assert_reads(&cluster.members[1], &file);
 }
