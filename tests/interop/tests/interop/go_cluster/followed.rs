@@ -4,7 +4,7 @@ use crate::go_cluster::plan::{LIMIT, Member, Plan, ctls};
 use cluster_client::api_types::PinOptions;
 use cluster_testkit::{
     file_server::FileServer,
-    follower::{Follower, NAME},
+    follower::{Follower, NAME, published_by_go},
     kept_logs::create_log,
     kubo::{Kubo, KuboBinary},
     peer::{Holder, Program, TestPeer},
@@ -131,7 +131,7 @@ async fn a_go_follower_takes_the_published_configuration_and_is_listed_as_unchec
 #[ignore = "needs go-cluster"]
 async fn a_go_follower_that_is_known_at_the_opening_is_named_because_it_would_stay_trusted() {
     let host = TestPeer::with_kubo(&[("CLUSTER_CRDT_REBROADCASTINTERVAL", "2s")]).unwrap();
-    let server = FileServer::start(&cluster_testkit::follower::published(&host).unwrap()).unwrap();
+    let server = FileServer::start(&published_by_go(&host).unwrap()).unwrap();
     let mut follower =
         Follower::beside_kubo(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap()).unwrap();
     follower.program = GoPrograms::given().unwrap().follow;
