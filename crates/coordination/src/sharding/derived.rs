@@ -30,10 +30,11 @@ impl Sharding {
         let is_conversion = claims.iter().any(|claim| is_whole(claim) && claim.was_sharded);
         let is_certain = !is_conversion || self.has_every_writer().await;
         if is_recursive && is_certain && self.can_replace_shards(&whole, record).await {
-            self.end(record, State::Replaced).await?;
+            // First, because the end of the record makes the job drop this step.
             if is_conversion {
                 self.finish_conversions(whole.key()).await?;
             }
+            self.end(record, State::Replaced).await?;
         }
         Ok(())
     }
