@@ -136,9 +136,8 @@ async fn a_go_follower_that_is_known_at_the_opening_is_named_because_it_would_st
         Follower::beside_kubo(Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap()).unwrap();
     follower.program = GoPrograms::given().unwrap().follow;
     let _running = follower.start(&[NAME, "run", "--init", &server.url("/follow.json")]).unwrap();
-    let trusted =
-        || Ok::<_, anyhow::Error>(host.ctl(&["peers", "ls", "--all"])?.matches("Trusted: ").count());
-    host.until("it is known", || Ok(trusted()? == 2)).unwrap();
+    let has_pinged = || Ok(host.ctl(&["health", "metrics", "ping"])?.lines().count() == 2);
+    host.until("it is known", has_pinged).unwrap();
 
     let refusal = host.ctl(&["followers", "open"]).unwrap_err().to_string();
     assert!(refusal.contains("even if it only follows") && refusal.contains("--force"), "{refusal}");

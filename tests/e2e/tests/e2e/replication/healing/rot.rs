@@ -97,17 +97,15 @@ fn a_removal_repairs_the_last_copy_in_kubo() {
 
 #[test]
 fn a_conversion_to_shards_repairs_the_copy_that_stays() {
-    let fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
+    let mut fleet = Cluster::start("crdt", &[Node], &[]).unwrap();
+    // Both have the blocks, so the shards go to the peer with more room.
+    fleet.add_peer(Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "100MB")]).unwrap();
     let peer = &fleet.members[0];
     let content = marked_file(peer);
     let cid = script(peer, "ctl add -Q --wait --wait-timeout 2m file").ok();
     fleet.members.iter().for_each(|peer| peer.until_pinned(&cid).unwrap());
     rot(peer);
-    script(
-        peer,
-        &format!("ctl pin add --shard --shard-size 600KB --replication 1 --allocs {} {cid}", fleet.id(0)),
-    )
-    .ok();
+    script(peer, &format!("ctl pin add --shard --shard-size 600KB --replication 1 {cid}")).ok();
     until_ok(peer, &format!("service state export >pins.json; ! grep '\"cid\":\"{cid}' pins.json"));
     let other = &fleet.members[1];
     other
