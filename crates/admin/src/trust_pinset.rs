@@ -22,7 +22,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use indicatif::BinaryBytes;
 use std::{collections::HashSet, sync::Arc};
 
-/// How many pins without a copy are named. All are counted.
+/// How many pins of a kind are named, unless they are unpinned. All are counted.
 const NAMED_PINS: usize = 20;
 
 /// Unpins that run together share a write to the disk.
@@ -34,6 +34,12 @@ pub enum TrustError {
     /// The store cannot be used.
     #[error(transparent)]
     State(#[from] StateError),
+    /// A new store may only be waiting for its pins.
+    #[error(
+        "this store is new, and has not synced with its cluster, so all content may seem to lack a pin. Start the peer and let it \
+         sync, or run the command without --unpin-others first, which lists what that would unpin"
+    )]
+    NotSynced,
     /// The node failed.
     #[error(transparent)]
     Node(#[from] IpfsError),
@@ -48,7 +54,7 @@ impl From<StoreError> for TrustError {
 /// What becomes of the pins of an embedded node that the pinset lacks, such as those that are newer than a restored backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OtherPins {
-    /// They are only counted.
+    /// They are only listed.
     Keep,
     /// Their content becomes garbage. Nothing else frees the shards among them, whose CIDs no user knows.
     Unpin,
@@ -63,6 +69,10 @@ pub fn trust_pinset(prepared: &Prepared, others: OtherPins) -> Result<(), TrustE
         return Err(StateError::from(missing).into());
     }
     let opened = OpenedState::open(prepared, BesideGo::Refuse)?;
+    let (origin, _) = store_origin::read(&*opened.store.snapshot()?)?;
+    if others == OtherPins::Unpin && !origin.is_final() {
+        return Err(TrustError::NotSynced);
+    }
     store_origin::set(&*opened.store, StoreOrigin::Established)?;
     eprintln!("the pinset counts as complete");
     match &prepared.config.embedded {
@@ -106,16 +116,21 @@ async fn settle_other_pins(node: &Node, store: &dyn Datastore, others: OtherPins
     let count = unknown.len();
     match others {
         OtherPins::Keep if count == 0 => {}
-        OtherPins::Keep => eprintln!(
-            "whole pins and shards that the node keeps, although the pinset lacks them: {count}. --unpin-others frees them"
-        ),
+        OtherPins::Keep => {
+            unknown.iter().take(NAMED_PINS).for_each(|cid| eprintln!("not in the pinset: {cid}"));
+            eprintln!(
+                "whole pins and shards that the node keeps, although the pinset lacks them: {count}. --unpin-others frees them"
+            );
+        }
         OtherPins::Unpin => {
+            // No list of removed pins has them, so this is the only record.
+            unknown.iter().for_each(|cid| eprintln!("unpinning {cid}"));
             stream::iter(unknown)
                 .map(Ok)
                 .try_for_each_concurrent(UNPINNED_AT_ONCE, |cid| node.unpin(cid))
                 .await?;
             eprintln!(
-                "unpinned whole pins and shards that the pinset lacks: {count}. The next collection deletes their blocks"
+                "unpinned whole pins and shards that the pinset lacks: {count}. Until the next collection deletes their blocks, `cluster-ctl pin add` brings one back"
             );
         }
     }

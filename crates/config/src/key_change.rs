@@ -118,7 +118,9 @@ impl KeyChange {
         environment: &Environment,
     ) -> Result<Self, KeyError> {
         let file = LockedConfig::open(base)?;
-        let (path, format, old) = (file.path.clone(), file.format, file.text.clone());
+        let path = file.path.clone();
+        let format = file.format;
+        let old = file.text.clone();
         let place = path.display().to_string();
         if source::find(&read_entries(&old, &place, format)?).is_some() {
             return Err(refused("source", "this peer takes its settings from a URL: change them there"));

@@ -56,7 +56,8 @@ impl PasswordChange {
     pub fn prepare(base: &Path, users: &str, environment: &Environment) -> Result<Self, PasswordError> {
         let users = json!(parse_users(users).map_err(PasswordError::Users)?);
         let file = LockedConfig::open(base)?;
-        let (path, format) = (file.path.clone(), file.format);
+        let path = file.path.clone();
+        let format = file.format;
         let mut text = file.text.clone();
         let entries = read_entries(&text, &path.display().to_string(), format)?;
         if source::find(&entries).is_some() {

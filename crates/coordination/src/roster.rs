@@ -79,6 +79,8 @@ pub(crate) struct Roster {
     pub(crate) all_keep_lineage: AtomicBool,
     /// See [`SyncStatus::note_removal`](crate::SyncStatus::note_removal).
     pub(crate) was_told_removed: AtomicBool,
+    /// The running members that have refused the last call of [`TrustWatch`](crate::TrustWatch).
+    pub(crate) distrusting: Mutex<BTreeSet<PeerId>>,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
     /// Wakes the jobs about trust and secrets.
@@ -119,6 +121,7 @@ impl Roster {
             clocks: Mutex::default(),
             all_keep_lineage: AtomicBool::new(deps.members.is_none()),
             was_told_removed: AtomicBool::new(false),
+            distrusting: Mutex::default(),
             rows_changed: Notify::new(),
             new_rows: watch::Sender::new(()),
             started: Instant::now(),

@@ -99,6 +99,7 @@ impl TrustWatch {
                 );
             }
         }
+        roster.distrusting.lock().clone_from(&probes.warned);
     }
 
     async fn probe(&self, peer: PeerId) -> Answer {
@@ -141,9 +142,11 @@ impl Probes {
     /// Records the result of probing `peer`, and returns whether a warning should be logged.
     fn note(&mut self, peer: PeerId, answer: Answer) -> bool {
         let attempts = self.attempts.entry(peer).or_default();
-        *attempts += 1;
-        if answer != Answer::Unreachable || *attempts >= ATTEMPTS {
+        *attempts += u32::from(answer == Answer::Unreachable);
+        // One that refuses is asked again, because it may take this peer for a stranger only for a while.
+        if answer == Answer::Trusts || (answer == Answer::Unreachable && *attempts >= ATTEMPTS) {
             self.attempts.remove(&peer);
+            self.warned.remove(&peer);
             self.answered.insert(peer);
         }
         answer == Answer::Refuses && self.warned.insert(peer)
@@ -155,11 +158,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_is_probed_until_it_answers_and_again_when_it_comes_back() {
+    fn a_member_is_probed_until_it_trusts_and_again_when_it_comes_back() {
         let (mut probes, peer) = (Probes::default(), PeerId::random());
         assert!(probes.is_due(&peer));
         assert!(!probes.note(peer, Answer::Unreachable) && probes.is_due(&peer));
-        assert!(probes.note(peer, Answer::Refuses) && !probes.is_due(&peer));
+        assert!(probes.note(peer, Answer::Refuses) && probes.is_due(&peer));
+        assert!(!probes.note(peer, Answer::Refuses), "it has warned already");
+        assert!(!probes.note(peer, Answer::Trusts) && probes.warned.is_empty());
         probes.retain(&[]);
         assert!(probes.is_due(&peer));
         assert!(!probes.note(peer, Answer::Trusts) && !probes.is_due(&peer));

@@ -97,7 +97,8 @@ impl Opening {
 
     /// Has all writers stop trusting whoever has the secret.
     async fn restrict(&self, writers: &BTreeSet<PeerId>, force: bool) -> Result<Vec<String>, ApiError> {
-        let (roster, trust) = (&self.roster, &self.tables.trust);
+        let roster = &self.roster;
+        let trust = &self.tables.trust;
         let running = roster.running();
         let has_tables = |peer: &PeerId| *peer == roster.local || !roster.runs_earlier_release(peer);
         let ours = Vec::from_iter(writers.iter().copied().filter(has_tables));

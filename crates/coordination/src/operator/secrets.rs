@@ -192,7 +192,8 @@ impl SecretService {
         self.change(move |keyring| keyring.rotate(new, after, recipients, with_followers)).await?;
         self.finish(what).await?;
 
-        let (began, mut status) = (Instant::now(), self.status().await?);
+        let began = Instant::now();
+        let mut status = self.status().await?;
         while status.recipients.iter().any(|(.., state)| *state == RecipientState::Pending)
             && began.elapsed() < INSTALL_LIMIT
         {

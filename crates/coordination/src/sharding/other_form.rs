@@ -75,7 +75,8 @@ impl Sharding {
         if let Some((whole, etag)) = self.whole_before_upload(record).await? {
             self.return_to_whole_pin(record, whole, etag).await?;
         } else if let Some(unseen) = self.unseen_pin(record).await? {
-            let (local, now) = (self.roster.local, self.roster.dating_time());
+            let local = self.roster.local;
+            let now = self.roster.dating_time();
             let inherit = |newest: &Record| match newest.is_edited_before(&unseen) {
                 true => newest.edited(newest.wish_after(&unseen, newest.form()), local, now),
                 false => newest.inheriting_from(&unseen, newest.form()),

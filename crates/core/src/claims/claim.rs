@@ -5,19 +5,12 @@ use crate::{
     Cid, Pin, PinDepth, PinKey, PinKind, ReplicationFactors, UnixMillis,
     pinset::{RowReader, RowWriter},
     ports::consensus::Etag,
-    tables::{Claims, Row, Table, Version, Write},
+    tables::{Claims, Row, Table, Write},
     tenant::Tenant,
 };
 use prost::Message;
 
 pub(super) const FORCED: &str = "the operator of the cluster has removed this content";
-
-/// An unpin is dated so many milliseconds after the version that it ends. So it loses to an edit that it has not seen, as that of a
-/// plain pin does. It wins over [amendments](super::read::amendments), each of which adds at most one.
-pub(super) const UNPIN_STEP: u64 = 32;
-
-/// The same for an upload after which the pin still expires. It wins over an unpin, but not over an edit, which may lift the expiry.
-pub(super) const UPLOAD_STEP: u64 = 2 * UNPIN_STEP;
 
 /// Identifies one of an owner's claims: the CID and [`Claim::request`].
 pub type ClaimId = (Cid, u64);
@@ -49,6 +42,8 @@ pub struct Claim {
     pub shard_factors: Option<ReplicationFactors>,
     /// Whether it has once depended on shards. With the Merkle-CRDT, an edit that has not seen its conversion would again.
     pub was_sharded: bool,
+    /// If an upload has overwritten it, the time of the last edit that the upload has seen. Only the Merkle-CRDT needs that.
+    pub seen_edit: Option<u64>,
 }
 
 /// Fields that follow the encoded pin, where 0.4.0 skips them.
@@ -66,6 +61,8 @@ struct Extension {
     shards_max: Option<i32>,
     #[prost(bool, tag = "125")]
     was_sharded: bool,
+    #[prost(uint64, optional, tag = "126")]
+    seen_edit: Option<u64>,
 }
 
 /// How a claim has ended.
@@ -92,6 +89,7 @@ impl Claim {
             is_given_up: false,
             shard_factors: None,
             was_sharded: false,
+            seen_edit: None,
         }
     }
 
@@ -249,6 +247,7 @@ impl Row for Claim {
             shards_min: self.shard_factors.map(|factors| factors.min),
             shards_max: self.shard_factors.map(|factors| factors.max),
             was_sharded: self.was_sharded,
+            seen_edit: self.seen_edit,
         };
         let row = row.int(self.request).bytes(self.pin.key().as_bytes());
         row.raw(&self.pin.encode()).raw(&extension.encode_to_vec()).finish()
@@ -266,8 +265,15 @@ impl Row for Claim {
             (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
         let rest = row.rest();
         let pin = Pin::decode(&key, rest).ok()?;
-        let Extension { uploaded, has_own_factors, is_given_up, shards_min, shards_max, was_sharded } =
-            Extension::decode(rest).ok()?;
+        let Extension {
+            uploaded,
+            has_own_factors,
+            is_given_up,
+            shards_min,
+            shards_max,
+            was_sharded,
+            seen_edit,
+        } = Extension::decode(rest).ok()?;
         let shard_factors = shards_min.zip(shards_max).map(|(min, max)| ReplicationFactors { min, max });
         Some(Self {
             owner,
@@ -281,18 +287,7 @@ impl Row for Claim {
             is_given_up,
             shard_factors,
             was_sharded,
+            seen_edit,
         })
-    }
-}
-
-/// The later version wins. What a peer notes by itself, a size or an end, keeps the time of the version that it was made from.
-/// So it wins over that version, and loses to whatever the owner does meanwhile. For an unpin, see [`UNPIN_STEP`].
-pub(crate) fn merge(ours: &mut Version, theirs: Version) {
-    let rank = |version: &Version| {
-        let noted = Claim::decode(&version.val).map(|claim| (claim.end.is_some(), claim.size));
-        (version.val.is_empty(), noted, version.val.clone())
-    };
-    if theirs.marker.cmp(&ours.marker).then_with(|| rank(&theirs).cmp(&rank(ours))).is_gt() {
-        *ours = theirs;
     }
 }

@@ -1,9 +1,12 @@
 //! Works out what an operation does to the claims on its CID, and to the pin that is derived from them. The pinset's writer runs
 //! this, so that with Raft all members decide alike, and no two requests to one peer can pass a quota together.
 
+mod operators_row;
+mod rows;
+
 use super::{
     Action, Admission, Claim, End, Owner, Rules, Source,
-    claim::{FORCED, UNPIN_STEP, UPLOAD_STEP},
+    claim::FORCED,
     deriving::{derive, holds, raise},
     index::{Counts, staged_claims},
     plain_pin::PlainPin,
@@ -22,13 +25,10 @@ use crate::{
         consensus::{Operation, OperationKind, Precondition, Rejection},
         datastore::{StoreError, Tree},
     },
-    tables::{Claims, Row, Rows, Tenants, Version, staged_row, stored},
+    tables::{Claims, Rows, Tenants, staged_row, stored},
     tenant::Quota,
 };
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{cmp::Reverse, collections::BTreeSet};
 
 /// The most claims of one owner on one CID, and the most ended ones, because each change reads them all.
 const MAX_REQUESTS: usize = 100;
@@ -91,17 +91,8 @@ pub(crate) fn decide(
     let (change, current) = (operation.kind.claim(), setting.before.map(|before| &before.pin));
     let (rules, noted) = (change.map_or(Rules::V1, |change| change.rules), BTreeSet::new());
     let removed_at = setting.now.max(operation.removal_time);
-    let is_upload = operation.is_upload;
-    let mut draft = Draft {
-        setting,
-        rules,
-        removed_at,
-        is_upload,
-        claims: stored.clone(),
-        noted,
-        own: None,
-        requested: None,
-    };
+    let mut draft =
+        Draft { setting, rules, removed_at, claims: stored.clone(), noted, own: None, requested: None };
     draft.join_operators_rows();
     draft.adopt_operators_pin();
     let (mut is_synced, row) = (setting.author.is_none(), setting.before.map(|before| &before.row[..]));
@@ -129,6 +120,9 @@ pub(crate) fn decide(
                 .and_then(|planned| draft.for_operator(planned, change.is_some()))
         }
     };
+    if operation.is_upload && acted.is_ok() {
+        draft.note_upload()?;
+    }
     if is_synced {
         draft.note_end(|claim| claim.pin.is_expired_at(setting.expiry_time), None);
     }
@@ -162,9 +156,8 @@ struct Draft<'a> {
     rules: Rules,
     /// The date of the ends that a user asks for.
     removed_at: UnixMillis,
-    is_upload: bool,
     claims: Vec<Claim>,
-    /// The names of those that no client has changed. They keep their time: see [`merge`](super::merge).
+    /// The names of those that no client has changed. They keep their time: see [`merging`](super::merging).
     noted: BTreeSet<String>,
     own: Option<Pin>,
     /// The pin that was asked for, with the peers that are to hold it if they are chosen already.
@@ -182,75 +175,6 @@ impl Draft<'_> {
         claim.pin.lineage = Lineage::default();
         self.claims.retain(|other| (&other.owner, other.request) != (&claim.owner, claim.request));
         self.claims.push(claim);
-    }
-
-    fn put_operators(&mut self, pin: Pin) {
-        let request = self.operators_row().map_or(0, |row| row.request);
-        self.put(Claim { request, ..Claim::new(Owner::Operator, pin) });
-    }
-
-    fn operators_row(&self) -> Option<&Claim> {
-        self.claims.iter().find(|claim| claim.is_operators_pin())
-    }
-
-    /// With the Merkle-CRDT, an upload that finds no pin of the operator makes a row with a number of its own, and so overwrites
-    /// none that it has not seen. This leaves one row: the first pin, with what the others add to it.
-    fn join_operators_rows(&mut self) {
-        if self.claims.iter().filter(|claim| claim.is_operators_pin()).count() < 2 {
-            return;
-        }
-        let rows = self.claims.extract_if(.., |claim| claim.is_operators_pin());
-        let (mut live, ended): (Vec<_>, Vec<_>) = rows.partition(Claim::is_live);
-        live.sort_by_key(|row| (row.pin.created_at(), row.request));
-        let joined = live
-            .into_iter()
-            .reduce(|first, later| Claim { pin: first.pin.strengthened_by(&later.pin), ..first });
-        self.claims.extend(joined.or_else(|| ended.into_iter().max_by_key(|row| row.pin.timestamp)));
-    }
-
-    /// A pin of the operator has no row until a tenant shares it. With the Merkle-CRDT, it may also have lost to a claim that
-    /// another peer made at the same time.
-    fn adopt_operators_pin(&mut self) {
-        let row = self.operators_row();
-        let Some(plain) = self.plain_pin_beside(row) else { return };
-        let mut claim = match row.filter(|row| plain.is_copy_of(row)) {
-            Some(row) => row.clone(),
-            None => Claim {
-                request: row.map_or(0, |row| row.request),
-                ..Claim::new(Owner::Operator, plain.in_place_of(row))
-            },
-        };
-        // Otherwise a hidden version would be found again.
-        claim.pin.timestamp = claim.pin.timestamp.max(plain.pin.timestamp);
-        // A new pin cancels an unsent removal. Only an ended claim then shows that the operator has unpinned this version.
-        if self.current().is_none() {
-            claim.end.get_or_insert(End { at: self.setting.now, failure: None });
-        }
-        self.put(claim);
-    }
-
-    /// Finds the present version if it is plain, or else the newest hidden one that is later than the operator's `row`.
-    fn plain_pin_beside(&self, row: Option<&Claim>) -> Option<PlainPin> {
-        let Setting { key, before, hidden, .. } = self.setting;
-        let shown = before.and_then(|before| PlainPin::decode(key, before.value()));
-        let is_later = |plain: &PlainPin| row.is_none_or(|row| plain.pin.timestamp > row.pin.timestamp);
-        let hidden = hidden.iter().filter_map(|value| PlainPin::decode(key, value));
-        let readable = hidden.filter(|plain| plain.pin.kind != PinKind::Bad);
-        shown.or(readable.filter(is_later).max_by_key(|plain| plain.pin.timestamp))
-    }
-
-    /// Only a derived `pin` has a row for the operator. Returns that row if it becomes a plain pin without a user's request, and
-    /// could meet a concurrent change.
-    fn delete_operators_row_unless_shared(&mut self, pin: Option<&Pin>) -> Option<Claim> {
-        if pin.is_some_and(|pin| pin.is_claimed) {
-            return None;
-        }
-        let row = self.claims.extract_if(.., |claim| claim.is_operators_pin()).last()?;
-        if pin.is_none() || self.requested.is_some() || self.setting.author.is_none() {
-            return None;
-        }
-        self.noted.insert(row.name());
-        Some(row)
     }
 
     fn of<'a>(&'a self, owner: &'a Owner, request: Option<u64>) -> impl Iterator<Item = &'a Claim> {
@@ -305,6 +229,7 @@ impl Draft<'_> {
         pin.timestamp = Some(now.seconds());
         pin.created = replaced.map_or(pin.created, |old| old.pin.created);
         claim.size = self.known_size(&claim);
+        claim.seen_edit = None;
         claim.was_sharded = self.setting.author.is_some()
             && replaced.is_some_and(|old| old.was_sharded || old.depends_on_shards());
         if let Admission::Check(quota) = admission {
@@ -465,62 +390,6 @@ impl Draft<'_> {
         pin.timestamp = Some(now.seconds());
 
         Some(pin)
-    }
-
-    /// Returns the rows that turn the `stored` claims into these.
-    fn rows(&self, stored: &[Claim]) -> Result<Rows, StoreError> {
-        let Setting { staged, author, now, not_before, .. } = *self.setting;
-        let old = BTreeMap::from_iter(stored.iter().map(|claim| ((&claim.owner, claim.request), claim)));
-        let changed =
-            self.claims.iter().filter(|claim| old.get(&(&claim.owner, claim.request)) != Some(claim));
-        let kept = BTreeSet::from_iter(self.claims.iter().map(|claim| (&claim.owner, claim.request)));
-        let deleted = stored.iter().filter(|claim| !kept.contains(&(&claim.owner, claim.request)));
-        let changed = changed.map(|claim| (claim, Some(claim)));
-        let deleted = deleted.map(|claim| (claim, None));
-        let marker = (not_before.max(now.0), author.unwrap_or_else(nobody));
-        let mut backdated = Vec::new();
-        let mut written = Vec::new();
-        for (claim, new) in changed.chain(deleted) {
-            let name = claim.name();
-            let val = new.map(Claim::encode).unwrap_or_default();
-            let is_unpinned = new.is_none_or(|new| !new.is_listed());
-            match self.backdated_marker(claim, is_unpinned)? {
-                Some(marker) => backdated.push((name, Version { val, marker })),
-                None => written.push((name, Version { val, marker })),
-            }
-        }
-        let written = stored::after_staged(staged, &written.into_iter().collect())?;
-        Ok(written
-            .iter()
-            .map(|(name, version)| (name.to_owned(), version.clone()))
-            .chain(backdated)
-            .collect())
-    }
-
-    /// Returns the time and the author for a change of `claim` that must lose to an edit which it has not seen.
-    fn backdated_marker(
-        &self,
-        claim: &Claim,
-        is_unpinned: bool,
-    ) -> Result<Option<(u64, PeerId)>, StoreError> {
-        let name = claim.name();
-        let is_users = claim.is_request() && claim.owner.shard_record().is_none();
-        let may_be_concurrent = is_users && self.setting.author.is_some();
-        let step = if self.noted.contains(&name) {
-            0
-        } else if may_be_concurrent && is_unpinned {
-            UNPIN_STEP
-        } else if may_be_concurrent && self.is_upload && claim.pin.options.expire_at.is_some() {
-            UPLOAD_STEP
-        } else {
-            return Ok(None);
-        };
-        let old =
-            crate::tables::staged_version(self.setting.staged, &name)?.filter(|old| !old.val.is_empty());
-        // An upload that pins anew follows no version.
-        let old =
-            old.filter(|old| step != UPLOAD_STEP || Claim::decode(&old.val).is_some_and(|old| old.is_live()));
-        Ok(old.map(|Version { marker: (time, author), .. }| (time.saturating_add(step), author)))
     }
 }
 

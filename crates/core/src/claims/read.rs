@@ -268,17 +268,18 @@ pub fn due(view: &dyn Snapshot, now: UnixMillis) -> Result<Vec<Claim>, StoreErro
 
 /// Makes the rows that change claims of `view`, and that delete others. They lose to what the owners do meanwhile.
 pub fn amendments(view: &dyn Snapshot, changed: &[Claim], deleted: &[Claim]) -> Result<Rows, StoreError> {
-    let changed = changed.iter().map(|claim| (claim, claim.encode()));
+    let changed = changed.iter().map(|claim| (claim, false));
     let mut rows = Vec::new();
-    for (claim, val) in changed.chain(deleted.iter().map(|claim| (claim, Vec::new()))) {
+    for (claim, is_deleted) in changed.chain(deleted.iter().map(|claim| (claim, true))) {
         let Some(Version { val: old, marker: (time, author) }) = stored::version(view, &claim.name())? else {
             continue;
         };
         // Sizes and deletions win a tie, but new options do not.
-        let step = u64::from(
-            Claim::decode(&old)
-                .is_some_and(|old| old.pin != claim.pin || old.was_sharded != claim.was_sharded),
-        );
+        let is_changed = |old: Claim| old.pin != claim.pin || old.was_sharded != claim.was_sharded;
+        let step = u64::from(Claim::decode(&old).is_some_and(is_changed));
+        // As the version of an upload, it could not lower the factors.
+        let seen_edit = claim.seen_edit.filter(|_| step == 0);
+        let val = if is_deleted { Vec::new() } else { Claim { seen_edit, ..claim.clone() }.encode() };
         rows.push((claim.name(), Version { val, marker: (time.saturating_add(step), author) }));
     }
     Ok(rows.into_iter().collect())

@@ -35,12 +35,19 @@ pub struct Wish {
 impl Wish {
     /// Encodes all but the form.
     pub(super) fn encode(&self) -> Vec<u8> {
-        Pin { options: self.options.clone(), created: self.first_pinned, ..Pin::new(Cid::default()) }.encode()
+        // An encoded pin has no `user_allocations`.
+        let named = self.options.user_allocations.clone();
+        Pin { options: self.options.clone(), created: self.first_pinned, named, ..Pin::new(Cid::default()) }
+            .encode()
     }
 
     pub(super) fn decode(form: Form, bytes: &[u8]) -> Option<Self> {
         let pin = Pin::decode(&PinKey::from_cid(&Cid::default()), bytes).ok()?;
-        Some(Self { form, options: pin.options, first_pinned: pin.created })
+        Some(Self {
+            form,
+            options: PinOptions { user_allocations: pin.named, ..pin.options },
+            first_pinned: pin.created,
+        })
     }
 
     /// Orders the versions of one edit. An [amendment](Intent::amend) makes it greater.

@@ -214,7 +214,7 @@ impl Record {
     /// Returns the wish for `form` and `options`, by a user who knows this record. The size of a shard and the earlier version stay.
     pub fn wish_for(&self, form: Form, options: PinOptions) -> Wish {
         let PinOptions { shard_size, pin_update, .. } = self.options;
-        let options = PinOptions { shard_size, pin_update, user_allocations: Vec::new(), ..options };
+        let options = PinOptions { shard_size, pin_update, ..options };
         Wish { form, options, first_pinned: Some(self.pin_created()) }
     }
 
@@ -286,7 +286,7 @@ impl Record {
         Pin {
             kind: PinKind::Meta,
             reference: self.layout.map(|layout| layout.manifest),
-            options: self.options.clone(),
+            options: PinOptions { user_allocations: Vec::new(), ..self.options.clone() },
             timestamp: Some(self.edited_at().seconds()),
             created: Some(self.pin_created()),
             is_claimed: self.is_derived,

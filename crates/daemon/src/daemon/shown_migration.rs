@@ -1,15 +1,19 @@
-//! Lists the blocks of the pins that a volunteer had before it kept [`ShownBlocks`]. They may be the cluster's last copies.
+//! Migrates the pins that a follower has made in a volunteer's Kubo before it kept [`ShownBlocks`]. Their blocks are listed, since
+//! they may be the cluster's last copies. They get the follower's name, so that a later pin of the volunteer shows.
 
 use cluster_core::{
-    Pin, PinDepth,
+    Cid, Pin, PinDepth, PinKey,
     pinset::{TrackedState, read::TrackedCursor, sharing::PinClaim},
-    ports::datastore::{MAX_PAGE, StoreError},
+    ports::{
+        ContentBlocks,
+        datastore::{Durability, MAX_PAGE, StoreError},
+    },
     shown_blocks::ShownBlocks,
 };
 use cluster_kubo::Kubo;
 use cluster_runtime::blocking;
 use cluster_unixfs::cid_format::lengthen;
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, error::Error, sync::Arc, time::Duration};
 
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
@@ -17,7 +21,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 pub(super) struct ShownMigration {
     kubo: Arc<Kubo>,
     shown: ShownBlocks,
-    pins: Vec<(cluster_core::Cid, PinDepth)>,
+    pins: Vec<(Cid, PinDepth)>,
 }
 
 impl ShownMigration {
@@ -47,17 +51,28 @@ impl ShownMigration {
 
     pub(super) async fn run(self: Arc<Self>) {
         for &(cid, depth) in &self.pins {
-            let mut blocks = vec![lengthen(&cid)];
-            while depth != PinDepth::DIRECT
-                && self.kubo.each_block(Some(&cid.to_string()), |block| blocks.push(block)).await.is_err()
-            {
-                blocks.truncate(1);
+            while let Err(error) = self.migrate(cid, depth).await {
+                tracing::debug!(target: "cluster", %cid, %error, "cannot list the blocks of a pin yet");
                 tokio::time::sleep(RETRY_AFTER).await;
             }
-            let shown = self.shown.clone();
-            // After a failure of the store, the next start begins again.
-            let Ok(Ok(())) = blocking(move || shown.add(&blocks)).await else { return };
         }
+        // After a failure of the store, the next start begins again.
         _ = blocking(move || self.shown.set_migrated()).await;
+    }
+
+    async fn migrate(&self, cid: Cid, depth: PinDepth) -> Result<(), Box<dyn Error + Send + Sync>> {
+        let mut blocks = vec![lengthen(&cid)];
+        let is_complete = match depth {
+            PinDepth::DIRECT => self.kubo.has_block(lengthen(&cid)).await?,
+            _ => self.kubo.each_block(Some(&cid.to_string()), |block| blocks.push(block)).await?,
+        };
+        let shown = self.shown.clone();
+        blocking(move || shown.add(&blocks)).await??;
+        if is_complete && self.kubo.name_own_pin(cid, depth).await? {
+            let store = self.shown.0.clone();
+            let claim = PinClaim::ClustersWhileNamed.to_batch(&PinKey::from_cid(&cid));
+            blocking(move || store.commit(claim, Durability::Lazy)).await??;
+        }
+        Ok(())
     }
 }

@@ -22,7 +22,8 @@ impl Tools {
     }
 
     async fn store_claim(&self, key: &PinKey, claim: PinClaim, durability: Durability) {
-        let (store, batch) = (self.store.clone(), claim.to_batch(key));
+        let store = self.store.clone();
+        let batch = claim.to_batch(key);
         // If this fails, the claim stays as it was.
         _ = blocking(move || store.commit(batch, durability)).await;
     }

@@ -167,6 +167,7 @@ impl RepairService {
                 .lost_state(&self.roster)
                 .or(may_be_behind)
                 .or(states.content_without_state(&self.roster))
+                .or(self.distrust_by_all_writers())
                 .or(unconfirmed)
                 .or(losses)
                 .or(self.duplicate_id_problem().map(|duplicate_ids| duplicate_ids.cause)),

@@ -11,7 +11,7 @@ use cluster_core::{
     pinset::holder_sets::HolderSet,
     planner::Census,
     ports::{cluster_api::ApiError, datastore::Snapshot, repair_api::Problem},
-    shards::{Part, Record, State, read},
+    shards::{Part, PartKind, Record, State, read},
 };
 use futures_util::TryStreamExt;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -28,6 +28,14 @@ pub(super) struct PartCopies {
     root: Option<Cid>,
     /// The roots that count as pins in its place. Versions share shards, and an upload has no root yet.
     counted_as: Vec<Cid>,
+}
+
+impl PartCopies {
+    /// Judges it by its own factors.
+    fn copies(&self, living: &Living) -> Copies {
+        let set = self.set.clone().unwrap_or_else(|| living.everywhere());
+        living.judge(&set, &self.lacking, &self.surplus)
+    }
 }
 
 /// Returns whether the planner has work with the pins of `set`, even if they have all their copies.
@@ -193,7 +201,7 @@ impl RepairService {
             }
             judged.problems.extend(failed_split(record));
             let factors = fed.map_or(wanted.factors, |fed| fed.options.replication);
-            let weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
+            let mut weakest = judge_root(&record.with_factors(factors), &parts, living, &mut judged);
             if let Some(whole) = whole {
                 let is_recursive = whole.depth != PinDepth::DIRECT;
                 let is_form = is_source || !is_recursive || !self.is_wanted_whole(record, &whole).await?;
@@ -211,6 +219,9 @@ impl RepairService {
                         pin.key(),
                         PartCopies { set, lacking, surplus, root: None, counted_as: vec![pin.cid] },
                     );
+                } else if let Some(found) = self.survey_whole(record, &whole, living).await? {
+                    weakest = in_both_forms(weakest, found.copies(living));
+                    judged.parts.insert(pin.key(), found);
                 }
             }
             for part in &parts {
@@ -233,8 +244,7 @@ impl RepairService {
         for pin in self.pinset.view(move |view| read::pinned_shards_among(view, &shards)).await? {
             let Some(part) = judged.parts.get_mut(&pin.key()) else { continue };
             part.counted_as.push(pin.cid);
-            let set = part.set.clone().unwrap_or_else(|| living.everywhere());
-            let copies = living.judge(&set, &part.lacking, &part.surplus);
+            let copies = part.copies(living);
             judged.add_pin(pin, Some(copies));
         }
         Ok(())
@@ -247,7 +257,19 @@ impl RepairService {
         Ok(in_shards < minimum && self.sharding.whole_copies(record, whole.key()).await? > in_shards)
     }
 
-    /// Returns whether the `whole` pin of a root is there for more than a conversion, and so counts as a pin of its own.
+    /// Surveys the `whole` pin that somebody keeps beside the shards of `record`. Listings have one pin for both.
+    async fn survey_whole(
+        &self,
+        record: &Record,
+        whole: &Pin,
+        living: &Living,
+    ) -> Result<Option<PartCopies>, ApiError> {
+        let part = Part { kind: PartKind::Data, cid: whole.cid, size: 0 };
+        let found = self.survey_parts(&[(record, vec![part])], living).await?.remove(&whole.key());
+        Ok(found.map(|found| PartCopies { root: None, counted_as: vec![whole.cid], ..found }))
+    }
+
+    /// Returns whether the `whole` pin of a root is there for more than a conversion.
     async fn is_wanted_whole(&self, record: &Record, whole: &Pin) -> Result<bool, ApiError> {
         let converted = self.sharding.wanted(record).await?.versions_to_convert;
         let claims = self.pinset.claims_on(whole.key(), None).await?;
@@ -322,6 +344,15 @@ fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut Sha
     all.into_iter()
         .min_by_key(|((allocated, surplus), (_, wanted))| (allocated + surplus, allocated >= wanted))
         .unwrap_or(none)
+}
+
+/// Content has the copies of its better form, and is at its factor once both forms are.
+fn in_both_forms(one: Copies, other: Copies) -> Copies {
+    let forms = [one, other];
+    let living = forms.iter().map(|((allocated, surplus), _)| allocated + surplus).max().unwrap_or(0);
+    let minimum = forms.iter().map(|(_, (minimum, _))| *minimum).max().unwrap_or(0);
+    let is_at_factor = forms.iter().all(|((allocated, _), (_, wanted))| allocated >= wanted);
+    ((living, 0), (minimum, living + usize::from(!is_at_factor)))
 }
 
 fn failed_split(record: &Record) -> Option<Problem> {

@@ -88,6 +88,19 @@ impl RepairService {
         Ok(health)
     }
 
+    /// Explains why what was pinned through this peer is not in the cluster's pinset, if no running writer trusts it.
+    pub(super) fn distrust_by_all_writers(&self) -> Option<String> {
+        let roster = &self.roster;
+        let mut writers = roster.running();
+        writers.retain(|peer| *peer != roster.local && roster.is_writer(peer));
+        let distrusting = roster.distrusting.lock().clone();
+        let first = writers.first().filter(|_| writers.iter().all(|peer| distrusting.contains(peer)))?;
+        Some(format!(
+            "no other writer trusts this peer, so they lack the changes made here. `cluster-ctl peers ls --all` on {} says what to do",
+            roster.name_of(first)
+        ))
+    }
+
     async fn count_fresh_roots(
         &self,
         states: &LocalStates,

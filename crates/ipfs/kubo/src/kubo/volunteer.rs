@@ -4,7 +4,7 @@ use super::{Kubo, block_get::is_denial};
 use crate::{answer::PinLsLine, lanes::Lane, release::Release, rpc::Deadline};
 use cid::Cid;
 use cluster_core::{
-    PeerId, parse_cid,
+    PeerId, PinDepth, parse_cid,
     ports::{
         BoxStream,
         content::UploadMessage,
@@ -15,7 +15,8 @@ use cluster_core::{
 use cluster_runtime::blocking;
 use futures_util::StreamExt;
 use parking_lot::Mutex;
-use std::sync::Arc;
+use serde::de::IgnoredAny;
+use std::{sync::Arc, time::Duration};
 
 impl Kubo {
     /// Names the pins after the follower. `ipfs pin add` of a pinned CID replaces that name, which shows that the volunteer wants
@@ -31,8 +32,37 @@ impl Kubo {
         Self { shown: Some(shown), ..self }
     }
 
+    /// Gives the follower's name to a pin of it that has none, and returns whether Kubo then shows that. All blocks must be stored,
+    /// because Kubo removes the pin first.
+    ///
+    /// # Errors
+    /// If the daemon does not answer.
+    pub async fn name_own_pin(&self, cid: Cid, depth: PinDepth) -> Result<bool, IpfsError> {
+        let Some(own_name) = &self.pin_name else { return Ok(false) };
+        if self.predates(Release::NAME_OF_ONE_PIN).await {
+            return Ok(false);
+        }
+        if self.name_of_pin(cid).await?.is_some_and(|name| name.is_empty()) {
+            let is_recursive = depth != PinDepth::DIRECT;
+            let path =
+                format!("pin/add?arg={cid}&recursive={is_recursive}&name={own_name}&fast-provide-wait=false");
+            // Breaking it off would lose the pin.
+            self.object::<IgnoredAny>(Lane::Pin, &path, Deadline::within(Duration::MAX)).await?;
+        }
+        Ok(self.query_pin_author(cid).await? == PinAuthor::ThisPeer)
+    }
+
     pub(super) async fn query_pin_author(&self, cid: Cid) -> Result<PinAuthor, IpfsError> {
         let Some(own_name) = &self.pin_name else { return Ok(PinAuthor::Unknown) };
+        Ok(match self.name_of_pin(cid).await? {
+            None => PinAuthor::Nobody,
+            Some(name) if name == *own_name => PinAuthor::ThisPeer,
+            Some(_) => PinAuthor::Unknown,
+        })
+    }
+
+    /// Returns `None` if `cid` is not pinned.
+    async fn name_of_pin(&self, cid: Cid) -> Result<Option<String>, IpfsError> {
         for kind in ["recursive", "direct"] {
             let path = format!("pin/ls?stream=true&names=true&type={kind}");
             let mut name = self.name_in_list(Lane::Query, &format!("{path}&arg={cid}"), cid).await;
@@ -41,14 +71,12 @@ impl Kubo {
                 name = self.name_in_list(Lane::Listing, &path, cid).await;
             }
             match name {
-                Ok(Some(name)) if name == *own_name => return Ok(PinAuthor::ThisPeer),
-                Ok(Some(_)) => return Ok(PinAuthor::Unknown),
                 Ok(None) => {}
                 Err(error) if super::pin_ls::says_not_pinned(&error) => {}
-                Err(error) => return Err(error),
+                found => return found,
             }
         }
-        Ok(PinAuthor::Nobody)
+        Ok(None)
     }
 
     async fn name_in_list(&self, lane: Lane, path: &str, cid: Cid) -> Result<Option<String>, IpfsError> {

@@ -181,8 +181,11 @@ fn two_peers_that_have_missed_a_rotation_do_not_wait_their_doubt_out() {
     newcomer.peer.join(&[first.peer.swarm_address()]);
     newcomer.peer.start().unwrap();
     first.until("it hears the newcomer", || Ok(reason(first, &newcomer) == "stranger")).unwrap();
+    let health = || script(&newcomer, "ctl health content");
+    until_ran(&newcomer, "it knows that it is ignored", health, |ran| ran.code == 4);
     absent.peer.start().unwrap();
     first.until("it trusts the newcomer", || Ok(reason(first, &newcomer) == "has-secret")).unwrap();
+    until_ok(&newcomer, "ctl health content");
 }
 
 #[test]

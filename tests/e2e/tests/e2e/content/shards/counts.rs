@@ -184,3 +184,31 @@ fn the_shards_of_a_removed_root_are_no_pins_while_they_wait_for_a_writer() {
         archive.run("test $(ctl pin ls | wc -l) = 1; ctl totals | grep -x 'pins: 1'; sleep 0.1");
     }
 }
+
+#[test]
+fn a_root_that_a_tenant_keeps_whole_is_one_pin() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let token = tenant(archive.peer(), "acme", "--replication 2");
+    archive.run("ctl add -Qr --shard --shard-size 600KB --replication 1 --wait archive");
+    archive.run(&format!("CLUSTER_TOKEN={token} ctl add -Qr --wait archive"));
+    archive.until(
+        "test $(ctl pin ls | wc -l) = 1; ctl totals | grep -x 'pins: 1'; ctl health content >health
+        grep -x 'pins: 1' health; grep 'at their factor *: 1' health; grep 'single copy *: 0' health",
+    );
+}
+
+#[test]
+fn the_shards_go_to_the_peers_that_a_conversion_or_an_edit_names() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let ids = [0, 1].map(|member| archive.cluster.id(member).to_owned());
+    archive.root = archive.run(&format!("ctl add -Qr --replication 1 --allocs {} --wait archive", ids[0]));
+    for (command, holder, other) in
+        [("add --shard --shard-size 600KB", &ids[1], &ids[0]), ("edit", &ids[0], &ids[1])]
+    {
+        archive.run(&format!("ctl pin {command} --no-status --allocs {holder} $ROOT"));
+        archive.until(&format!(
+            "ctl --enc json pin ls --shards $ROOT >shards; grep -q {holder} shards; test $(grep -c {other} shards) = 0"
+        ));
+    }
+    archive.assert_readable();
+}

@@ -199,6 +199,17 @@ fn no_upload_on_a_peer_that_is_behind_weakens_a_pin_that_has_other_claims() {
 }
 
 #[test]
+fn a_tenants_upload_keeps_the_copies_that_an_unseen_edit_has_added() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let acme = format!("export CLUSTER_TOKEN={};", tenant(archive.peer(), "acme", "--replication 2"));
+    let upload = format!("{acme} echo survey | ctl add -Q --rmin 1 --rmax 1 -");
+    let root = archive.run(&upload);
+    until_ok(&archive.cluster.members[1], &format!("{acme} ctl pin ls {root}"));
+    apart(&mut archive, &format!("{acme} ctl pin edit --no-status --rmin 1 --rmax 2 {root}"), &upload);
+    until_all_show(&archive, &format!("{acme} ctl pin ls {root} | grep 1--2"));
+}
+
+#[test]
 fn a_plain_upload_of_a_sharded_root_wins_over_a_removal_that_it_has_not_seen() {
     let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
     let root = archive.run("echo survey | ctl add -Q --shard --rmin 1 --rmax 2 --wait -");

@@ -68,7 +68,19 @@ fn what_is_newer_than_a_backup_stays_until_the_operator_gives_it_up() {
     until_ok(peer, "ctl ipfs gc --local");
     later.iter().for_each(|cid| _ = peer.stored(cid).unwrap());
 
-    offline(peer, "service ipfs trust-pinset --unpin-others");
+    let said = offline(peer, "service ipfs trust-pinset --unpin-others");
+    assert!(said.contains(&format!("unpinning {}", later[0])) && !said.contains(&kept), "{said}");
     later.iter().for_each(|cid| until_gone(&fleet, cid));
     fleet.members[0].stored(&kept).unwrap();
+}
+
+#[test]
+fn a_store_that_has_not_synced_unpins_no_others() {
+    let mut fleet = Cluster::start("crdt", &[Node], &[]).unwrap();
+    let cid = add_on(&fleet, 0);
+    let peer = &mut fleet.members[0];
+    peer.peer.stop().unwrap();
+    script(peer, "rm -r peer/store; service ipfs trust-pinset --unpin-others").fails_with("has not synced");
+    let listed = script(peer, "service ipfs trust-pinset");
+    assert!(listed.err.contains(&format!("not in the pinset: {cid}")), "{listed:?}");
 }

@@ -1,0 +1,72 @@
+//! Dates the changed claims, which decides how they [merge](crate::claims::merging) with concurrent changes.
+
+use super::{Draft, Setting, nobody};
+use crate::{
+    PeerId,
+    claims::{
+        Claim,
+        merging::{UNPIN_STEP, last_edit},
+    },
+    ports::datastore::StoreError,
+    tables::{Row, Rows, Version, staged_version, stored},
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Draft<'_> {
+    /// Notes in the claim that an upload has just overwritten which edit that upload has seen.
+    pub(super) fn note_upload(&mut self) -> Result<(), StoreError> {
+        let Setting { staged, author, .. } = *self.setting;
+        let Some(claim) = self.claims.last_mut().filter(|_| author.is_some()) else { return Ok(()) };
+        claim.seen_edit = staged_version(staged, &claim.name())?.as_ref().and_then(last_edit);
+        Ok(())
+    }
+
+    /// Returns the rows that turn the `stored` claims into these.
+    pub(super) fn rows(&self, stored: &[Claim]) -> Result<Rows, StoreError> {
+        let Setting { staged, author, now, not_before, .. } = *self.setting;
+        let old = BTreeMap::from_iter(stored.iter().map(|claim| ((&claim.owner, claim.request), claim)));
+        let changed =
+            self.claims.iter().filter(|claim| old.get(&(&claim.owner, claim.request)) != Some(claim));
+        let kept = BTreeSet::from_iter(self.claims.iter().map(|claim| (&claim.owner, claim.request)));
+        let deleted = stored.iter().filter(|claim| !kept.contains(&(&claim.owner, claim.request)));
+        let changed = changed.map(|claim| (claim, Some(claim)));
+        let deleted = deleted.map(|claim| (claim, None));
+        let marker = (not_before.max(now.0), author.unwrap_or_else(nobody));
+        let mut backdated = Vec::new();
+        let mut written = Vec::new();
+        for (claim, new) in changed.chain(deleted) {
+            let name = claim.name();
+            let val = new.map(Claim::encode).unwrap_or_default();
+            let is_unpinned = new.is_none_or(|new| !new.is_listed());
+            match self.backdated_marker(claim, is_unpinned)? {
+                Some(marker) => backdated.push((name, Version { val, marker })),
+                None => written.push((name, Version { val, marker })),
+            }
+        }
+        let written = stored::after_staged(staged, &written.into_iter().collect())?;
+        Ok(written
+            .iter()
+            .map(|(name, version)| (name.to_owned(), version.clone()))
+            .chain(backdated)
+            .collect())
+    }
+
+    /// Returns the time and the author for a change of `claim` that must lose to an edit which it has not seen.
+    fn backdated_marker(
+        &self,
+        claim: &Claim,
+        is_unpinned: bool,
+    ) -> Result<Option<(u64, PeerId)>, StoreError> {
+        let name = claim.name();
+        let is_users = claim.is_request() && claim.owner.shard_record().is_none();
+        let step = if self.noted.contains(&name) {
+            0
+        } else if is_unpinned && is_users && self.setting.author.is_some() {
+            UNPIN_STEP
+        } else {
+            return Ok(None);
+        };
+        let old = staged_version(self.setting.staged, &name)?.filter(|old| !old.val.is_empty());
+        Ok(old.map(|Version { marker: (time, author), .. }| (time.saturating_add(step), author)))
+    }
+}
