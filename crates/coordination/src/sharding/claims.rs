@@ -67,33 +67,6 @@ impl Sharding {
         Ok(())
     }
 
-    /// Moves the `parts` to the peers that the last edit has named, as far as those have room.
-    pub(super) async fn move_to_named_peers(&self, record: &Record, parts: &[Part]) -> Result<(), ApiError> {
-        let named = &record.options.user_allocations;
-        if named.is_empty() || record.is_settled {
-            return Ok(());
-        }
-        let mut rooms = self.measure_rooms().await;
-        for part in parts {
-            let Some((pin, etag)) = self.pinset.pin_of(PinKey::from_cid(&part.cid)).await? else { continue };
-            let (mut staying, others): (Vec<_>, Vec<_>) =
-                pin.allocations.iter().partition(|peer| named.contains(peer));
-            if others.is_empty() {
-                continue;
-            }
-            let Ok(chosen) = rooms.choose(self, &record.options, (part.size, &staying)) else { continue };
-            let is_new = |peer: &PeerId| named.contains(peer) && !pin.allocations.contains(peer);
-            staying.extend(chosen.allocations.into_iter().filter(is_new));
-            // Another root may have given the shard more holders, so their number stays.
-            staying.extend(others);
-            staying.truncate(pin.allocations.len());
-            if staying.iter().any(is_new) {
-                self.claims.pin_service.repair(Pin { allocations: staying, ..pin }, etag).await?;
-            }
-        }
-        Ok(())
-    }
-
     pub(super) async fn end_claims(&self, record: &Record, cids: Vec<Cid>) -> Result<(), ApiError> {
         let owner = &record.owner();
         let end = |cid| self.claims.end(owner, (cid, 0));

@@ -24,7 +24,6 @@ impl Sharding {
         }
         let placing = record.with_factors(self.wanted(record).await?.factors);
         let (parts, unlisted) = self.claim_parts(&placing, layout).await?;
-        Box::pin(self.move_to_named_peers(&placing, &parts)).await?;
         self.end_imported_pins(record, &parts).await?;
         self.label_manifest(record).await?;
 

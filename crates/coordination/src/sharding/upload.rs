@@ -280,9 +280,7 @@ impl ShardedUpload {
             None if before.is_some() => Form::Shards,
             None => Form::AsBefore,
         };
-        // Its shards have gone to the named peers already.
-        let options = PinOptions { user_allocations: Vec::new(), ..pin.options };
-        let wish = Wish { form, options, first_pinned };
+        let wish = Wish { form, options: pin.options, first_pinned };
         let record = self.complete_record(pin.cid, layout, wish).await?;
         let stored = record.to_pin().ok_or(ApiError::NotPinned)?;
         self.builder.sharding.claims.pin_service.audit.record_pin(&uploaded.by, "add", &stored);

@@ -198,17 +198,13 @@ fn a_root_that_a_tenant_keeps_whole_is_one_pin() {
 }
 
 #[test]
-fn the_shards_go_to_the_peers_that_a_conversion_or_an_edit_names() {
-    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
-    let ids = [0, 1].map(|member| archive.cluster.id(member).to_owned());
-    archive.root = archive.run(&format!("ctl add -Qr --replication 1 --allocs {} --wait archive", ids[0]));
-    for (command, holder, other) in
-        [("add --shard --shard-size 600KB", &ids[1], &ids[0]), ("edit", &ids[0], &ids[1])]
-    {
-        archive.run(&format!("ctl pin {command} --no-status --allocs {holder} $ROOT"));
-        archive.until(&format!(
-            "ctl --enc json pin ls --shards $ROOT >shards; grep -q {holder} shards; test $(grep -c {other} shards) = 0"
-        ));
+fn a_conversion_prefers_the_peers_that_it_names() {
+    let archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let ids = [0, 1].map(|member| archive.cluster.id(member));
+    for (holder, other) in [(ids[0], ids[1]), (ids[1], ids[0])] {
+        let root = archive.run("head -c 2M /dev/urandom | ctl add -Q --replication 2 --wait -");
+        archive.run(&format!("ctl pin add --wait --shard --shard-size 600KB -r 1 --allocs {holder} {root}"));
+        let shards = archive.run(&format!("ctl pin ls --shards {root}"));
+        assert!(shards.contains(holder) && !shards.contains(other), "{shards}");
     }
-    archive.assert_readable();
 }
