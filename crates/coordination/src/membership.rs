@@ -19,7 +19,7 @@ use crate::{
 use cluster_core::{
     Multiaddr, PeerId,
     ports::{
-        Members, MembershipApi, Network,
+        ConsistencyApi, Members, MembershipApi, Network,
         cluster_api::{Answer, ApiError, PeerInfo},
         consensus::MembershipError,
         members::MemberChange,
@@ -27,6 +27,7 @@ use cluster_core::{
         rpc::CallError,
     },
     tables::Retired,
+    tables::SecretRotation,
     trust::TrustSet,
 };
 use std::{sync::Arc, time::Duration};
@@ -51,11 +52,26 @@ pub struct Membership {
 impl Membership {
     /// Adds a peer because a peer asks for it. This does not readmit a forgotten peer.
     pub(crate) async fn accept(&self, joiner: PeerId) -> Result<PeerInfo, CallError> {
-        if self.trust.is_forgotten(&joiner) {
+        if self.trust.is_forgotten(&joiner) || self.has_rotated_secret(&joiner).await.map_err(call_failed)? {
             return Err(CallError::Refused { method: "Cluster.PeerAdd" });
         }
         self.add_to_list(joiner).await.map_err(call_failed)?;
         self.describe_joiner(joiner).await
+    }
+
+    /// Returns whether a `joiner` of Raft has come with a secret that a rotation has replaced. A member that was off admits that
+    /// until it has caught up, and the leader adds whomever a member names.
+    async fn has_rotated_secret(&self, joiner: &PeerId) -> Result<bool, ApiError> {
+        let Some(keyring) = self.sync_status.keyring.as_ref().filter(|_| self.roster.is_raft) else {
+            return Ok(false);
+        };
+        self.sync_status.pinset.read_barrier().await?;
+        self.tables.reload().await?;
+        let rotation = self.roster.rows().get::<SecretRotation>(&());
+        let Some(rotation) = rotation.filter(|rotation| !rotation.includes(joiner)) else { return Ok(false) };
+        let own = keyring.current().fingerprint();
+        let has_both = own == rotation.secret && !rotation.is_retired;
+        Ok(rotation.replaces.contains(&own) || (has_both && !self.network.uses_current_secret(joiner)))
     }
 
     /// Adds `peer` to the list of members, if there is one.

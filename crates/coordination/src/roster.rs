@@ -81,6 +81,8 @@ pub(crate) struct Roster {
     pub(crate) was_told_removed: AtomicBool,
     /// The running members that have refused the last call of [`TrustWatch`](crate::TrustWatch).
     pub(crate) distrusting: Mutex<BTreeSet<PeerId>>,
+    /// For each writer that was last reached through a relay, that relay.
+    last_relays: Mutex<BTreeMap<PeerId, PeerId>>,
     /// Wakes the planner.
     pub(crate) rows_changed: Notify,
     /// Wakes the jobs about trust and secrets.
@@ -122,6 +124,7 @@ impl Roster {
             all_keep_lineage: AtomicBool::new(deps.members.is_none()),
             was_told_removed: AtomicBool::new(false),
             distrusting: Mutex::default(),
+            last_relays: Mutex::default(),
             rows_changed: Notify::new(),
             new_rows: watch::Sender::new(()),
             started: Instant::now(),

@@ -116,10 +116,22 @@ impl Selection {
     }
 }
 
+/// Returns whether UTF-16 reads two bytes of ASCII, or a last single byte, as `letter`.
+fn may_be_appended_ascii(letter: char) -> bool {
+    let is_text = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
+    letter == char::REPLACEMENT_CHARACTER
+        || u16::try_from(letter).is_ok_and(|unit| unit.to_le_bytes().iter().all(is_text))
+}
+
 /// Each rule of the file counts, or the file is refused: one that is skipped could publish a secret.
 fn add_rules(rules: &mut GitignoreBuilder, file: &Path) -> Result<(), Box<dyn Error>> {
     let bytes = fs::read(file)?;
-    for line in text::decode(&bytes)?.split(['\n', '\r']) {
+    let decoded = text::decode(&bytes)?;
+    let is_utf16 = str::from_utf8(&bytes).is_err();
+    if is_utf16 && decoded.contains(may_be_appended_ascii) {
+        return Err("it is in UTF-16, and a part of it may be in UTF-8: save the whole file as UTF-8".into());
+    }
+    for line in decoded.split(['\n', '\r']) {
         // Files that were joined keep their byte-order marks.
         rules.add_line(None, line.trim_start_matches('\u{feff}'))?;
     }

@@ -159,6 +159,7 @@ impl QueryHandler {
             is_replication_shared: self.roster.settings.borrow().replication.is_some(),
             trusted,
             removed: self.tables.trust.forgotten().iter().map(ToString::to_string).collect(),
+            last_relays: self.roster.last_relays(),
             is_in_touch: self.tables.trust.is_in_touch(),
             has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,

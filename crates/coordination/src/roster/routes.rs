@@ -76,7 +76,40 @@ impl Roster {
         }
     }
 
-    /// Finds two peers that stay, and would not reach each other without `relay`.
+    /// Remembers through which relays the `writers` are reached, for when they are off.
+    pub(crate) fn note_relays(&self, writers: impl Iterator<Item = PeerId>) {
+        let before = self.last_relays.lock().clone();
+        let relay_of = |writer: PeerId| match self.state(&writer).link() {
+            Some(link) => Some((writer, link.path.relay()?)),
+            None => Some((writer, *before.get(&writer)?)),
+        };
+        *self.last_relays.lock() = writers.filter_map(relay_of).collect();
+    }
+
+    /// Lists the writers that were last reached through a relay, each with that relay.
+    pub(crate) fn last_relays(&self) -> Vec<(String, String)> {
+        self.last_relays
+            .lock()
+            .iter()
+            .map(|(writer, relay)| (writer.to_string(), relay.to_string()))
+            .collect()
+    }
+
+    /// Finds one of the `staying` peers, and a writer that is off and that it has last reached through `relay`.
+    async fn last_linked_by(&self, relay: PeerId, staying: &[PeerId]) -> Option<(PeerId, PeerId)> {
+        let asked = Vec::from_iter(staying.iter().copied().filter(|peer| !self.is_foreign(peer)));
+        let answers = join_all(asked.iter().map(|peer| self.settings_of(*peer))).await;
+        let departing = self.departing();
+        let is_off = |writer: &PeerId| {
+            !staying.contains(writer) && !departing.contains(writer) && self.is_writer(writer)
+        };
+        asked.into_iter().zip(answers).find_map(|(peer, settings)| {
+            let relayed = settings?.last_relays.into_iter().filter(|(_, used)| *used == relay.to_string());
+            Some((peer, relayed.filter_map(|(writer, _)| writer.parse().ok()).find(is_off)?))
+        })
+    }
+
+    /// Finds two peers that stay, and would not reach each other without `relay`, as far as is known.
     pub(crate) async fn linked_only_by(&self, relay: PeerId) -> Option<(PeerId, PeerId)> {
         let mut staying = self.staying();
         staying.retain(|peer| *peer != relay);
@@ -96,7 +129,7 @@ impl Roster {
             }
             return Some((one, other));
         }
-        None
+        self.last_linked_by(relay, &staying).await
     }
 
     async fn would_relay(&self, peer: PeerId) -> bool {

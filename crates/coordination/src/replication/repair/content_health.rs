@@ -53,7 +53,10 @@ fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
 }
 
 fn is_at_first_attempt(on_peer: &PinStatusOnPeer) -> bool {
+    // A peer that has lost its copy counts its attempts anew.
+    let has_had_trouble = on_peer.activity.as_ref().is_some_and(|activity| !activity.last_error.is_empty());
     match on_peer.status {
+        _ if has_had_trouble || on_peer.size > 0 => false,
         TrackerStatus::PinQueued => on_peer.attempt_count == 0,
         TrackerStatus::Pinning => on_peer.attempt_count <= 1,
         _ => false,

@@ -66,10 +66,11 @@ impl SyncStatus {
         }
         self.publish();
         self.note_contact(&writers);
+        self.roster.note_relays(writers.keys().copied());
         writers
     }
 
-    /// With Raft, only the leader admits a new peer.
+    /// With Raft, a member catches up before it admits a new peer.
     fn note_contact(&self, writers: &BTreeMap<PeerId, bool>) {
         if self.roster.is_raft {
             return;

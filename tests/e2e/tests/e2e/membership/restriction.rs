@@ -189,6 +189,29 @@ fn two_peers_that_have_missed_a_rotation_do_not_wait_their_doubt_out() {
 }
 
 #[test]
+fn a_member_of_raft_that_has_missed_a_rotation_adds_no_holder_of_the_old_secret() {
+    let mut cluster = Cluster::start("raft", &[Node; 3], &WATCHFUL).unwrap();
+    let mut thief = cluster.make(Node, &WATCHFUL).unwrap();
+    let [first, second, behind] = &mut cluster.members[..] else { unreachable!() };
+    behind.peer.stop().unwrap();
+    until_ok(first, "ctl secret rotate");
+    first.peer.kill().and_then(|()| second.peer.kill()).unwrap();
+    behind.peer.launch().unwrap();
+    behind.until_logged("listening for peers").unwrap();
+    thief.peer.join(&[behind.peer.swarm_address()]);
+    thief.peer.launch().unwrap();
+    let peerstore = thief.peer.base().join("peerstore");
+    let has_met =
+        || Ok(std::fs::read_to_string(&peerstore).is_ok_and(|known| known.contains(behind.peer.id())));
+    behind.until("the thief has reached it", has_met).unwrap();
+
+    first.peer.launch().and_then(|()| second.peer.launch()).unwrap();
+    until_ok(first, "ctl secret retire; ctl pin add --no-status bafkqaaa");
+    until_ok(behind, "ctl pin ls bafkqaaa");
+    assert!(!first.ctl(&["health", "raft"]).unwrap().contains(thief.peer.id()));
+}
+
+#[test]
 fn a_start_takes_the_folder_from_other_users() {
     let mut peer = TestPeer::start(Node, &[]).unwrap();
     peer.peer.stop().unwrap();
