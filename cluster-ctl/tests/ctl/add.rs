@@ -90,6 +90,11 @@ async fn every_rule_of_every_file_counts_or_nothing_is_sent() {
     std::fs::write(&second, [b"# links\n".to_vec(), utf16("link\r\n")].concat()).unwrap();
     let refused = run(&add).await;
     assert!(refused.code != 0 && refused.err.contains(&format!("{second}: line 2")), "{refused:?}");
+    for appended in ["*.pem\n", "*.key", "id_rsa\n"] {
+        std::fs::write(&second, [utf16("\u{feff}link\r\n"), appended.into()].concat()).unwrap();
+        let refused = run(&add).await;
+        assert!(refused.code != 0 && refused.err.contains("save the whole file as UTF-8"), "{refused:?}");
+    }
     assert!(!server.requests().iter().any(|request| request.starts_with("POST /add")));
 
     std::fs::write(&second, utf16("\u{feff}link\r\n")).unwrap();

@@ -12,7 +12,7 @@ use cluster_core::{
         cluster_api::ApiError,
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection, SubmitError},
     },
-    shards::{Form, Record, read},
+    shards::{Form, Record, Wish, read},
 };
 use futures_util::TryStreamExt;
 use std::{sync::Arc, time::Duration};
@@ -140,7 +140,8 @@ impl Sharding {
         let options =
             if is_changed { self.check_options(pin.options.clone(), None)? } else { before.options };
         // Also if no option changes: the upload then wins over a concurrent removal.
-        self.edit(record, record.unchanged_form(), options).await?;
+        let wish = Wish { is_upload: true, ..record.wish_for(record.unchanged_form(), options) };
+        self.replace_wish(record, wish).await?;
         self.claims.pin_service.audit.record_pin(&root.by, "add", &pin);
         Ok(kept)
     }

@@ -338,7 +338,7 @@ impl Sharding {
             ..Record::new(id, self.roster.local, options.clone(), self.roster.dating_time())
         };
         let record = record.edited(
-            Wish { form: Form::Shards, options, first_pinned: created },
+            Wish { form: Form::Shards, options, first_pinned: created, is_upload: false },
             self.roster.local,
             self.roster.dating_time(),
         );
@@ -351,11 +351,15 @@ impl Sharding {
         form: Form,
         options: PinOptions,
     ) -> Result<Record, ApiError> {
-        if options.replication != current.options.replication {
+        self.replace_wish(current, current.wish_for(form, options)).await
+    }
+
+    /// Fails if the intent of `current` has changed meanwhile.
+    pub(super) async fn replace_wish(&self, current: &Record, wish: Wish) -> Result<Record, ApiError> {
+        if wish.options.replication != current.options.replication {
             Box::pin(self.note_factors_in_versions(current)).await?;
         }
         let change = |newest: Record| {
-            let wish = newest.wish_for(form, options);
             (newest.intent == current.intent)
                 .then(|| newest.edited(wish, self.roster.local, self.roster.dating_time()))
         };

@@ -132,7 +132,9 @@ impl Rooms {
         ranked.retain(|peer| usable.contains(peer));
         let available = ranked.len();
         ranked.retain(|peer| preferred.contains(peer) || self.fits(peer, size));
-        ranked.sort_by_cached_key(|peer| (roster.is_go_peer(peer), !preferred.contains(peer)));
+        let is_named = |peer: &PeerId| options.user_allocations.contains(peer);
+        ranked
+            .sort_by_cached_key(|peer| (roster.is_go_peer(peer), !is_named(peer), !preferred.contains(peer)));
         // A Go peer cannot be asked for blocks, so a shard on Go peers alone could not be read.
         if ranked.len() < min || ranked.first().is_some_and(|peer| roster.is_go_peer(peer)) {
             if usable.len() < min {

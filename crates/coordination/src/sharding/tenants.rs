@@ -115,7 +115,7 @@ impl Sharding {
         let draft = Record::new(id, self.roster.local, options.clone(), self.roster.dating_time());
         let draft = Record { root: Some(pin.cid), is_derived: true, ..draft };
         let record = draft.edited(
-            Wish { form: Form::Shards, options, first_pinned: None },
+            Wish { form: Form::Shards, options, first_pinned: None, is_upload: false },
             self.roster.local,
             self.roster.dating_time(),
         );

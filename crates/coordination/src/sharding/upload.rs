@@ -13,7 +13,7 @@ use crate::{
     ownership::claims::{Kept, UploadedRoot},
 };
 use cluster_core::{
-    Cid, Pin, PinKind, PinOptions,
+    Cid, Pin, PinKey, PinKind, PinOptions, UnixMillis,
     byte_size::ByteSize,
     capability::Capability,
     ports::{
@@ -253,14 +253,12 @@ impl ShardedUpload {
 
     async fn complete_record(&self, root: Cid, layout: Layout, wish: Wish) -> Result<Record, ApiError> {
         let Builder { sharding, record, .. } = &self.builder;
+        // It must rank above the record that it replaces, which may be from during the upload, or from a clock that is ahead.
+        let replaced = sharding.operators_root(PinKey::from_cid(&root)).await?.filter(|_| !record.is_derived);
+        let after_replaced = UnixMillis(replaced.map_or(0, |replaced| replaced.created.0.saturating_add(1)));
+        let created = sharding.roster.dating_time().max(after_replaced);
         let complete = |record: Record| {
-            // As of now, so that it is later than a record that was made during the upload.
-            let record = Record {
-                root: Some(root),
-                layout: Some(layout),
-                created: sharding.roster.dating_time(),
-                ..record
-            };
+            let record = Record { root: Some(root), layout: Some(layout), created, ..record };
             Some(record.edited(wish, sharding.roster.local, sharding.roster.dating_time()))
         };
         sharding.update(record.id, complete).await?.ok_or(ApiError::NotPinned)
@@ -280,7 +278,7 @@ impl ShardedUpload {
             None if before.is_some() => Form::Shards,
             None => Form::AsBefore,
         };
-        let wish = Wish { form, options: pin.options, first_pinned };
+        let wish = Wish { form, options: pin.options, first_pinned, is_upload: true };
         let record = self.complete_record(pin.cid, layout, wish).await?;
         let stored = record.to_pin().ok_or(ApiError::NotPinned)?;
         self.builder.sharding.claims.pin_service.audit.record_pin(&uploaded.by, "add", &stored);
@@ -294,7 +292,8 @@ impl ShardedUpload {
         layout: Layout,
     ) -> Result<Option<Kept>, ApiError> {
         let Builder { sharding, record, .. } = &self.builder;
-        let wish = Wish { form: Form::Shards, options: record.options.clone(), first_pinned: None };
+        let wish =
+            Wish { form: Form::Shards, options: record.options.clone(), first_pinned: None, is_upload: true };
         self.complete_record(uploaded.asked.cid, layout, wish).await?;
         uploaded.asked.kind = PinKind::Meta;
         let kept = sharding.pin_tenants_upload(uploaded).await?;

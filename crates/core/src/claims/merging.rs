@@ -11,6 +11,10 @@ use crate::tables::{Row, Version};
 /// plain pin does. It wins over [amendments](super::read::amendments), each of which adds at most one.
 pub(super) const UNPIN_STEP: u64 = 32;
 
+/// An edit is dated at least so many milliseconds after the version that it replaces. So it wins over a concurrent unpin even if a
+/// clock that was ahead has dated that version.
+pub(super) const EDIT_STEP: u64 = 2 * UNPIN_STEP;
+
 /// Returns the time of the last edit that a live `version` has. An upload is none.
 pub(super) fn last_edit(version: &Version) -> Option<u64> {
     let claim = Claim::decode(&version.val).filter(Claim::is_live)?;

@@ -30,15 +30,19 @@ pub struct Wish {
     pub options: PinOptions,
     /// When the root was first pinned. `None` if its author knew of no earlier pin.
     pub first_pinned: Option<UnixNanos>,
+    /// Whether an upload has made it. That names no CID, and so weakens no concurrent edit.
+    pub is_upload: bool,
 }
 
+/// Is added to the stored form of a wish that [is an upload's](Wish::is_upload).
+const OF_UPLOAD: u8 = 0x80;
+
 impl Wish {
-    /// Encodes all but the form.
+    /// Encodes the options and the time.
     pub(super) fn encode(&self) -> Vec<u8> {
         // An encoded pin has no `user_allocations`.
         let named = self.options.user_allocations.clone();
-        Pin { options: self.options.clone(), created: self.first_pinned, named, ..Pin::new(Cid::default()) }
-            .encode()
+        Pin { created: self.first_pinned, named, ..self.to_pin() }.encode()
     }
 
     pub(super) fn decode(form: Form, bytes: &[u8]) -> Option<Self> {
@@ -47,14 +51,19 @@ impl Wish {
             form,
             options: PinOptions { user_allocations: pin.named, ..pin.options },
             first_pinned: pin.created,
+            is_upload: false,
         })
+    }
+
+    fn to_pin(&self) -> Pin {
+        Pin { options: self.options.clone(), ..Pin::new(Cid::default()) }
     }
 
     /// Orders the versions of one edit. An [amendment](Intent::amend) makes it greater.
     fn rank(&self) -> impl Ord {
         let PinOptions { expire_at, replication, .. } = self.options;
         let copies = (replication.min.cast_unsigned(), replication.max.cast_unsigned());
-        (self.form, expire_at.is_none(), expire_at, copies, self.encode())
+        (self.form, expire_at.is_none(), expire_at, copies, self.encode(), self.is_upload)
     }
 }
 
@@ -155,7 +164,25 @@ impl Intent {
                 merged.note_seen(EditId { at, author });
             }
         }
+        merged.undo_weakening();
         merged
+    }
+
+    /// If an upload has made the wish that counts, amends it by what it would have kept of the concurrent ones.
+    fn undo_weakening(&mut self) {
+        let mut newest_first = self.edits.values_mut().rev();
+        let Some(last) = newest_first.next().filter(|wish| wish.is_upload) else { return };
+        for earlier in newest_first {
+            if earlier.to_pin().is_weakened_by(&last.to_pin()) {
+                let kept = earlier.to_pin().strengthened_by(&last.to_pin()).options;
+                let PinOptions { shard_size, pin_update, .. } = last.options;
+                last.options = PinOptions { shard_size, pin_update, ..kept };
+            }
+            // A request that names the CID overrules all that came before it.
+            if !earlier.is_upload {
+                break;
+            }
+        }
     }
 
     /// The options of the wish that counts are left out, because the row has them already.
@@ -166,7 +193,10 @@ impl Intent {
         }
         row = row.int(self.edits.len() as u64);
         for (place, (id, wish)) in self.edits.iter().rev().enumerate() {
-            row = row.int(id.author).int(id.at.0).byte(wish.form as u8);
+            row = row
+                .int(id.author)
+                .int(id.at.0)
+                .byte(wish.form as u8 | if wish.is_upload { OF_UPLOAD } else { 0 });
             if place > 0 {
                 row = row.bytes(&wish.encode());
             }
@@ -182,9 +212,12 @@ impl Intent {
         }
         for place in 0..row.int()? {
             let id = EditId { author: row.int()?, at: UnixMillis(row.int()?) };
-            let form = *[Form::AsBefore, Form::Whole, Form::Shards].get(usize::from(row.byte()?))?;
+            let stored_form = row.byte()?;
+            let is_upload = stored_form & OF_UPLOAD != 0;
+            let form =
+                *[Form::AsBefore, Form::Whole, Form::Shards].get(usize::from(stored_form & !OF_UPLOAD))?;
             let options = if place > 0 { row.bytes()? } else { options };
-            intent.edits.insert(id, Wish::decode(form, options)?);
+            intent.edits.insert(id, Wish { is_upload, ..Wish::decode(form, options)? });
         }
         Some(intent)
     }

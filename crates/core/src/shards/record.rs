@@ -184,7 +184,7 @@ impl Record {
 
     /// Sets the fields that follow from the intent.
     pub(super) fn following_intent(self) -> Self {
-        let Some(Wish { form, options, first_pinned }) = self.intent.wish().cloned() else {
+        let Some(Wish { form, options, first_pinned, .. }) = self.intent.wish().cloned() else {
             return if self.is_live() { Self { state: State::Removed, ..self } } else { self };
         };
         let state = match (form, self.layout) {
@@ -206,8 +206,12 @@ impl Record {
     }
 
     pub(super) fn last_wish(&self) -> Wish {
-        let former =
-            || Wish { form: Form::Shards, options: self.options.clone(), first_pinned: self.first_pinned };
+        let former = || Wish {
+            form: Form::Shards,
+            options: self.options.clone(),
+            first_pinned: self.first_pinned,
+            is_upload: false,
+        };
         self.intent.wish().cloned().unwrap_or_else(former)
     }
 
@@ -215,7 +219,7 @@ impl Record {
     pub fn wish_for(&self, form: Form, options: PinOptions) -> Wish {
         let PinOptions { shard_size, pin_update, .. } = self.options;
         let options = PinOptions { shard_size, pin_update, ..options };
-        Wish { form, options, first_pinned: Some(self.pin_created()) }
+        Wish { form, options, first_pinned: Some(self.pin_created()), is_upload: false }
     }
 
     /// Returns a new record of the same shards, with these `options`.
@@ -225,7 +229,7 @@ impl Record {
         let record =
             Self { root: self.root, layout: self.layout, ..Self::new(id, worker, options.clone(), now) };
         record.edited(
-            Wish { form: Form::Shards, options, first_pinned: Some(self.pin_created()) },
+            Wish { form: Form::Shards, options, first_pinned: Some(self.pin_created()), is_upload: false },
             worker,
             now,
         )

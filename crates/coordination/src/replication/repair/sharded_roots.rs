@@ -338,7 +338,7 @@ fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut Sha
     let short = all.iter().filter(|((allocated, surplus), _)| allocated + surplus < min).count();
     judged.problems.extend((short > 0).then(|| Problem {
         pins: 1,
-        cause: format!("{short} of its {} shards have fewer living copies than the minimum: `cluster-ctl pin ls --shards` lists them", all.len()),
+        cause: format!("{short} of its {} shards have fewer living copies than the minimum: `cluster-ctl pin ls --shards <CID>` lists them", all.len()),
         example: record.root,
     }));
     all.into_iter()

@@ -5,7 +5,7 @@ use crate::{
     PeerId,
     claims::{
         Claim,
-        merging::{UNPIN_STEP, last_edit},
+        merging::{EDIT_STEP, UNPIN_STEP, last_edit},
     },
     ports::datastore::StoreError,
     tables::{Row, Rows, Version, staged_version, stored},
@@ -31,7 +31,7 @@ impl Draft<'_> {
         let deleted = stored.iter().filter(|claim| !kept.contains(&(&claim.owner, claim.request)));
         let changed = changed.map(|claim| (claim, Some(claim)));
         let deleted = deleted.map(|claim| (claim, None));
-        let marker = (not_before.max(now.0), author.unwrap_or_else(nobody));
+        let time = not_before.max(now.0);
         let mut backdated = Vec::new();
         let mut written = Vec::new();
         for (claim, new) in changed.chain(deleted) {
@@ -40,7 +40,10 @@ impl Draft<'_> {
             let is_unpinned = new.is_none_or(|new| !new.is_listed());
             match self.backdated_marker(claim, is_unpinned)? {
                 Some(marker) => backdated.push((name, Version { val, marker })),
-                None => written.push((name, Version { val, marker })),
+                None => {
+                    let marker = (time.max(self.earliest_edit(claim)?), author.unwrap_or_else(nobody));
+                    written.push((name, Version { val, marker }));
+                }
             }
         }
         let written = stored::after_staged(staged, &written.into_iter().collect())?;
@@ -51,6 +54,20 @@ impl Draft<'_> {
             .collect())
     }
 
+    /// Returns whether users may change `claim` on two peers at once.
+    fn may_be_contested(&self, claim: &Claim) -> bool {
+        claim.is_request() && claim.owner.shard_record().is_none() && self.setting.author.is_some()
+    }
+
+    /// Returns the least time for an edit of `claim`.
+    fn earliest_edit(&self, claim: &Claim) -> Result<u64, StoreError> {
+        if !self.may_be_contested(claim) {
+            return Ok(0);
+        }
+        let old = staged_version(self.setting.staged, &claim.name())?;
+        Ok(old.map_or(0, |old| old.marker.0.saturating_add(EDIT_STEP)))
+    }
+
     /// Returns the time and the author for a change of `claim` that must lose to an edit which it has not seen.
     fn backdated_marker(
         &self,
@@ -58,10 +75,9 @@ impl Draft<'_> {
         is_unpinned: bool,
     ) -> Result<Option<(u64, PeerId)>, StoreError> {
         let name = claim.name();
-        let is_users = claim.is_request() && claim.owner.shard_record().is_none();
         let step = if self.noted.contains(&name) {
             0
-        } else if is_unpinned && is_users && self.setting.author.is_some() {
+        } else if is_unpinned && self.may_be_contested(claim) {
             UNPIN_STEP
         } else {
             return Ok(None);

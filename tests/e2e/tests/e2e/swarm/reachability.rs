@@ -121,7 +121,8 @@ fn two_kubos_without_a_path_get_their_copies_through_the_relay() {
     home.until("the drain is held up", names_relay).unwrap();
     cluster.members[2].peer.kill().unwrap();
     assert_reads(&cluster.members[1], &file);
-    until_paths(&cluster.members[1], ["direct", "direct", "unreachable"]);
+    let is_off = || Ok(!cluster.members[1].rest_text("/health/network")?.contains("relayed"));
+    cluster.members[1].until("its link is gone", is_off).unwrap();
     let drained = cluster.members[1].ctl(&["peers", "drain", cluster.id(0)]).unwrap();
     assert!(drained.contains("the only relay"), "the peer that is off needs it too: {drained}");
 }

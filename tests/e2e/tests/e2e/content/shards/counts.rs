@@ -202,7 +202,8 @@ fn a_conversion_prefers_the_peers_that_it_names() {
     let archive = Archive::empty("crdt", &[Node; 2], &[]);
     let ids = [0, 1].map(|member| archive.cluster.id(member));
     for (holder, other) in [(ids[0], ids[1]), (ids[1], ids[0])] {
-        let root = archive.run("head -c 2M /dev/urandom | ctl add -Q --replication 2 --wait -");
+        let root = archive
+            .run(&format!("head -c 2M /dev/urandom | ctl add -Q --replication 1 --allocs {other} --wait -"));
         archive.run(&format!("ctl pin add --wait --shard --shard-size 600KB -r 1 --allocs {holder} {root}"));
         let shards = archive.run(&format!("ctl pin ls --shards {root}"));
         assert!(shards.contains(holder) && !shards.contains(other), "{shards}");

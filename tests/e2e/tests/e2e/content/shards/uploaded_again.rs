@@ -210,6 +210,40 @@ fn a_tenants_upload_keeps_the_copies_that_an_unseen_edit_has_added() {
 }
 
 #[test]
+fn no_upload_of_a_sharded_root_undoes_an_edit_that_it_has_not_seen() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let uploads = [("again", "--shard"), ("plain", "")];
+    let first = |(text, _)| {
+        archive.run(&format!("echo {text} | ctl add -Q --shard --replication 2 --expire-in 1h --wait -"))
+    };
+    let roots = uploads.map(first);
+    until_ok(&archive.cluster.members[1], "test $(ctl pin ls | wc -l) = 2; ctl health content");
+    let lift = |root| format!("ctl pin edit --no-status --expire-in never --name archive {root};");
+    let upload = |(text, form)| format!("echo {text} | {SCRATCH} {form} -;");
+    apart(&mut archive, &roots.map(lift).concat(), &uploads.map(upload).concat());
+    until_all_show(&archive, "test $(ctl pin ls | grep -c 'archive | META-PIN.*Exp: ∞') = 2");
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn an_edit_wins_over_a_concurrent_unpin_although_a_clock_that_is_ahead_has_dated_the_pin() {
+    let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
+    let acme = format!("export CLUSTER_TOKEN={};", tenant(archive.peer(), "acme", "--replication 1"));
+    let ahead = &mut archive.cluster.members[0];
+    ahead.peer.stop().unwrap();
+    ahead.peer.shift_clock("+2m");
+    ahead.peer.start().unwrap();
+    let root = archive.run(&format!("{acme} echo survey | ctl add -Q --expire-in 1h -"));
+    until_ok(&archive.cluster.members[1], &format!("{acme} ctl pin ls {root}"));
+    apart(
+        &mut archive,
+        &format!("{acme} ctl pin rm --no-status {root}"),
+        &format!("{acme} ctl pin edit --no-status --expire-in never {root}"),
+    );
+    until_all_show(&archive, &format!("{acme} ctl pin ls {root} | grep 'Exp: ∞'"));
+}
+
+#[test]
 fn a_plain_upload_of_a_sharded_root_wins_over_a_removal_that_it_has_not_seen() {
     let mut archive = Archive::empty("crdt", &[Node; 2], &[]);
     let root = archive.run("echo survey | ctl add -Q --shard --rmin 1 --rmax 2 --wait -");
