@@ -204,9 +204,8 @@ impl SyncStatus {
         // The peer that asks may be the first that this one meets.
         let writers = self.observe().await;
         // The peer that asks would wait for good for one that is only connected for a moment, and sends no ping.
-        let may_visit = |peer: &PeerId| {
-            writers.get(peer) == Some(&true) && self.roster.metrics.ping_value(peer).is_none()
-        };
+        let may_visit =
+            |peer: &PeerId| writers.get(peer) == Some(&true) && !self.roster.state(peer).is_running();
         let now = steady_now();
         let awaited = Some(self.state.touch.lock()).filter(|touch| !touch.may_vouch(now))?.awaited(now);
         Some(awaited.iter().filter(|peer| !may_visit(peer)).map(PeerId::to_string).collect())
