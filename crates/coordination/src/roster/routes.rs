@@ -95,18 +95,24 @@ impl Roster {
             .collect()
     }
 
-    /// Finds one of the `staying` peers, and a writer that is off and that it has last reached through `relay`.
-    async fn last_linked_by(&self, relay: PeerId, staying: &[PeerId]) -> Option<(PeerId, PeerId)> {
+    /// Lists the pairs of one of the `staying` peers and a writer that it has last reached through `relay`.
+    async fn last_linked_by(&self, relay: PeerId, staying: &[PeerId]) -> Vec<(PeerId, PeerId)> {
         let asked = Vec::from_iter(staying.iter().copied().filter(|peer| !self.is_foreign(peer)));
         let answers = join_all(asked.iter().map(|peer| self.settings_of(*peer))).await;
         let departing = self.departing();
-        let is_off = |writer: &PeerId| {
-            !staying.contains(writer) && !departing.contains(writer) && self.is_writer(writer)
-        };
-        asked.into_iter().zip(answers).find_map(|(peer, settings)| {
-            let relayed = settings?.last_relays.into_iter().filter(|(_, used)| *used == relay.to_string());
-            Some((peer, relayed.filter_map(|(writer, _)| writer.parse().ok()).find(is_off)?))
-        })
+        let mut pairs = Vec::new();
+        for (peer, settings) in asked.into_iter().zip(answers) {
+            let relayed = settings.into_iter().flat_map(|settings| settings.last_relays);
+            let writers = relayed
+                .filter(|(_, used)| *used == relay.to_string())
+                .filter_map(|(writer, _)| writer.parse().ok());
+            pairs.extend(
+                writers
+                    .filter(|writer| self.is_writer(writer) && !departing.contains(writer))
+                    .map(|writer| (peer, writer)),
+            );
+        }
+        pairs
     }
 
     /// Finds two peers that stay, and would not reach each other without `relay`, as far as is known.
@@ -114,10 +120,9 @@ impl Roster {
         let mut staying = self.staying();
         staying.retain(|peer| *peer != relay);
         let links = self.network_health(&staying).await.links;
-        let is_direct = |one: PeerId, other: PeerId| {
-            let route = links.get(&(one, other)).or(links.get(&(other, one)));
-            route.is_some_and(|route| route.state == Reachability::Direct)
-        };
+        let path =
+            |one: PeerId, other: PeerId| Some(links.get(&(one, other)).or(links.get(&(other, one)))?.state);
+        let is_direct = |one, other| path(one, other) == Some(Reachability::Direct);
         let is_through_relay =
             |route: &Route| route.state == Reachability::Relayed && route.relay == Some(relay);
         'pairs: for (&(one, other), _) in links.iter().filter(|(_, route)| is_through_relay(route)) {
@@ -129,7 +134,9 @@ impl Roster {
             }
             return Some((one, other));
         }
-        self.last_linked_by(relay, &staying).await
+        // Whether a peer that is off would find another path cannot be tried.
+        let has_no_path = |&(one, other): &_| !path(one, other).is_some_and(Reachability::is_reachable);
+        self.last_linked_by(relay, &staying).await.into_iter().find(has_no_path)
     }
 
     async fn would_relay(&self, peer: PeerId) -> bool {

@@ -148,7 +148,9 @@ pub fn weakened_unawares(view: &dyn Snapshot, record: &Record) -> Result<Option<
     older.retain(|other| other.is_live() && !other.is_derived && record.is_later_than(other));
     // A wish takes the time of creation from the pin that its author knew.
     let was_known = |other: &Record| !knew_of_none && other.pin_created() == record.pin_created();
-    older.retain(|other| !was_known(other) || other.intent.edited() > record.intent.edited());
+    // An upload keeps all that it has seen, so whatever it weakens is an edit that it has missed.
+    let is_upload = record.last_wish().is_upload;
+    older.retain(|other| is_upload || !was_known(other) || other.intent.edited() > record.intent.edited());
     let others = Vec::from_iter(whole.into_iter().chain(older.iter().filter_map(Record::to_pin)));
     let has_later_labels = |other: &Pin| {
         let PinOptions { name, metadata, .. } = &other.options;

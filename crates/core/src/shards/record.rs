@@ -161,7 +161,7 @@ impl Record {
     /// unless the `form` is a greater one.
     #[must_use]
     pub fn inheriting_from(&self, unseen: &Pin, form: Form) -> Self {
-        self.amended(|wish| *wish = self.wish_after(unseen, form))
+        self.amended(|wish| *wish = Wish { is_upload: wish.is_upload, ..self.wish_after(unseen, form) })
     }
 
     /// Returns the wish with the labels of the `unseen` pin, and the stronger options of both.
