@@ -202,13 +202,11 @@ impl SyncStatus {
     /// Lists the writers that this peer waits for; `None` if it is in touch, and vouches for that.
     pub(crate) async fn awaited(&self) -> Option<Vec<String>> {
         // The peer that asks may be the first that this one meets.
-        let writers = self.observe().await;
-        // The peer that asks would wait for good for one that is only connected for a moment, and sends no ping.
-        let may_visit =
-            |peer: &PeerId| writers.get(peer) == Some(&true) && !self.roster.state(peer).is_running();
+        self.observe().await;
         let now = steady_now();
         let awaited = Some(self.state.touch.lock()).filter(|touch| !touch.may_vouch(now))?.awaited(now);
-        Some(awaited.iter().filter(|peer| !may_visit(peer)).map(PeerId::to_string).collect())
+        // The peer that asks would wait for a visitor for good.
+        Some(awaited.iter().filter(|peer| !self.roster.is_visitor(peer)).map(PeerId::to_string).collect())
     }
 
     /// Gets the changes of all writers that answer.
