@@ -327,6 +327,7 @@ impl Peer {
             roster: roster.clone(),
             tables: tables.clone(),
             invitations: invitations.clone(),
+            sync_status: sync_status.clone(),
         });
         let opening = Arc::new(crate::operator::opening::Opening {
             roster: roster.clone(),

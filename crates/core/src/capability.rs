@@ -36,10 +36,12 @@ pub enum Capability {
     /// [`Rules::V3`](crate::claims::Rules), and the [date of a removal](crate::ports::consensus::Operation::removal_time) in
     /// Raft's log.
     ClaimsV3,
+    /// Treats a new identity as a [stranger](crate::trust::Standing::Stranger) while it may have missed a rotation.
+    Strangers,
 }
 
 /// The names in a ping. They never change.
-const NAMES: [(Capability, &str); 16] = [
+const NAMES: [(Capability, &str); 17] = [
     (Capability::Facts, "facts"),
     (Capability::TableSync, "table-sync"),
     (Capability::Claims, "claims"),
@@ -56,6 +58,7 @@ const NAMES: [(Capability, &str); 16] = [
     (Capability::GoShards, "go-shards"),
     (Capability::ShardClaims, "shard-claims"),
     (Capability::ClaimsV3, "claims-v3"),
+    (Capability::Strangers, "strangers"),
 ];
 
 /// A set of capabilities.

@@ -11,7 +11,7 @@ use cluster_core::{
         FollowerApi, InvitationApi, Network, SecretApi,
         cluster_api::{Answer, ApiError},
         follower_api::{FollowerHealth, FollowersReport, Opened},
-        secret_api::SecretStatus,
+        secret_api::{RotateOptions, SecretStatus},
     },
     tables::Collaborative,
 };
@@ -94,7 +94,7 @@ impl FollowerApi for FollowerService {
                 return Err(ApiError::Impossible { what: "close the cluster", cause });
             }
             // In this order, no volunteer is connected once its copies could count.
-            let mut status = secrets.rotate(false).await?;
+            let mut status = secrets.rotate(RotateOptions::default()).await?;
             tables.clear::<Collaborative>(()).await?;
             status.notes.push("The volunteers keep what they have fetched. Trust stays restricted, so new peers need `peers invite`.".to_owned());
             Ok(status)

@@ -161,6 +161,7 @@ impl QueryHandler {
             removed: self.tables.trust.forgotten().iter().map(ToString::to_string).collect(),
             last_relays: self.roster.last_relays(),
             is_in_touch: self.tables.trust.is_in_touch(),
+            missed_writers: self.sync_status.missed_writers().iter().map(ToString::to_string).collect(),
             has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,
             followers: self.roster.running().iter().filter(|peer| !self.roster.is_writer(peer)).count(),

@@ -4,7 +4,7 @@
 mod notes;
 
 use super::invitations::{InvitationService, newest_secret};
-use crate::{PeerQuery, Tables, job_failures::JobFailures, roster::Roster};
+use crate::{PeerQuery, SyncStatus, Tables, job_failures::JobFailures, roster::Roster};
 use cluster_core::{
     ClusterSecret, PeerId,
     capability::Capability,
@@ -13,10 +13,11 @@ use cluster_core::{
         ConsistencyApi, SecretApi,
         cluster_api::{Answer, ApiError},
         rpc::CallError,
-        secret_api::{RecipientState, SecretStatus},
+        secret_api::{RecipientState, RotateOptions, SecretStatus},
     },
     secret::{Fingerprint, SecretKind},
     tables::{Invitations, Rows, SecretRotation, Write},
+    trust::Trust,
 };
 use cluster_runtime::{blocking, round};
 use futures_util::future::join_all;
@@ -38,6 +39,7 @@ pub struct SecretService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) invitations: Arc<InvitationService>,
+    pub(crate) sync_status: Arc<SyncStatus>,
 }
 
 impl SecretService {
@@ -253,8 +255,9 @@ impl SecretApi for SecretService {
         })
     }
 
-    fn rotate(&self, with_followers: bool) -> Answer<'_, SecretStatus> {
+    fn rotate(&self, options: RotateOptions) -> Answer<'_, SecretStatus> {
         const WHAT: &str = "rotate the secret";
+        let RotateOptions { with_followers, force } = options;
         Box::pin(async move {
             let refuse = |cause: &str| Err(ApiError::Impossible { what: WHAT, cause: cause.to_owned() });
             let keyring = self.prepare(WHAT).await?;
@@ -268,6 +271,18 @@ impl SecretApi for SecretService {
                 return refuse(
                     "--followers would admit the peers that the last rotation has excluded: run `secret retire` first",
                 );
+            }
+            let secret_grants_trust =
+                !self.roster.is_raft && self.tables.trust.effective() == Trust::Everyone;
+            if secret_grants_trust && !force {
+                let unaware = self.sync_status.writers_unaware_of_a_cut().await;
+                if !unaware.is_empty() {
+                    return refuse(&format!(
+                        "these writers do not answer, and if they still run, they go on trusting whoever has the old secret: {}. \
+                         Reconnect them, or make sure that they are off and add --force",
+                        self.roster.names_of(&unaware)
+                    ));
+                }
             }
             let recipients = self.recipients().await?;
             let left_out = self.roster.known_followers().difference(&recipients).count();

@@ -4,6 +4,7 @@
 mod clocks;
 mod lineage;
 mod lost_blocks;
+mod unaware_writers;
 mod watcher;
 
 use crate::{

@@ -10,7 +10,10 @@ use anyhow::{Context, Result, ensure};
 use cluster_backup::Identity;
 use cluster_coordination::PeerQuery;
 use cluster_core::{
-    ClusterSecret, Keypair, access::Caller, invitation::Invitation, ports::membership_api::Removal,
+    ClusterSecret, Keypair,
+    access::Caller,
+    invitation::Invitation,
+    ports::{membership_api::Removal, secret_api::RotateOptions},
     trust::Trust,
 };
 use std::sync::Arc;
@@ -106,7 +109,8 @@ pub(super) async fn rotate(world: &Arc<World>, oracle: &mut Oracle) -> Result<()
             victim.inspect(|victim| faults::stop_for(&world, victim, 100..10_000));
         });
     }
-    let answer = writer.command(async move |api| api.secrets()?.rotate(with_followers).await.map(drop)).await;
+    let options = RotateOptions { with_followers, force: false };
+    let answer = writer.command(async move |api| api.secrets()?.rotate(options).await.map(drop)).await;
     world.note("rotations", format_args!("{writer}, with followers: {with_followers}: {answer:?}"));
     oracle.check(world)
 }
