@@ -179,7 +179,7 @@ impl Command for Adding<'_, '_> {
                 printer.on_admitted(allocations)?;
             }
         }
-        // Go peers and older releases report a late error only in a trailer, which a reverse proxy may drop.
+        // Go peers report a late error only in a trailer, which a reverse proxy may drop.
         root.ok_or_else(|| {
             Failure::client("reading the answer", "it ends before the root: the add has failed")
         })

@@ -20,7 +20,7 @@ use std::io::{self, Write};
 pub(crate) enum HistoryCommand {
     /// Drop the old blocks and tombstones on all peers, while they run
     ///
-    /// No pin changes. This cannot be undone: Go peers and earlier releases cannot join afterwards.
+    /// No pin changes. This cannot be undone: Go peers cannot join afterwards.
     #[command(after_help = "history prune --dry-run\n\
         history prune --wait")]
     Prune {

@@ -194,7 +194,7 @@ impl Text for ListedPeer<'_> {
 }
 
 async fn list_all(Session { client, output }: &mut Session) -> Result<(), Failure> {
-    // Go peers, earlier releases and tenants get no report.
+    // Go peers and tenants get no report.
     let (report, mut all) = (client.trust().await.unwrap_or_default(), client.all_peers().await?);
     while let Some(id) = all.next().await.transpose()? {
         output.object(&ListedPeer { trust: report.peers.iter().find(|trust| trust.peer == id.id), id })?;

@@ -11,7 +11,6 @@ use crate::roster::Roster;
 use cluster_core::ports::content::MAX_BLOCK;
 use cluster_core::{
     Cid, PeerId,
-    capability::Capability,
     ports::{cluster_api::ApiError, content::UploadMessage, rpc::CallError},
 };
 use cluster_unixfs::cid_format::shorten;
@@ -123,7 +122,7 @@ impl Delivery {
             if !self.has_whole_roots || self.wanted() == 1 {
                 return false;
             }
-            self.destinations.spares.retain(|peer| self.roster.has(peer, Capability::Offers) == Some(true));
+            self.destinations.spares.retain(|peer| self.roster.release_of(peer).is_some());
         }
         let Some(spare) = self.destinations.replace(lost, &self.roster) else { return false };
         tracing::info!(target: "adder", peer = %lost, %spare, "a peer has failed or does not respond; sending the upload to another");

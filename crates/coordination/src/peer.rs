@@ -130,7 +130,7 @@ impl Peer {
         };
         // From the first ping on, so that nobody takes this peer for an older release.
         deps.informers.report(|report| {
-            report.announce_capabilities();
+            report.release = cluster_core::release::Release::CURRENT;
             (report.is_behind, report.follower) = (true, config.follower);
             report.share = config.storage_limit.map(|_| 0);
         });

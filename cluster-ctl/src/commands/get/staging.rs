@@ -79,10 +79,11 @@ impl<'a> Staging<'a> {
         let owner = platform::owner_of(&new.path.metadata()?);
         for found in fs::read_dir(parent).into_iter().flatten().flatten() {
             let name = found.file_name().to_string_lossy().into_owned();
-            let Some(tags) = name.strip_prefix(PREFIX) else { continue };
+            if !name.starts_with(PREFIX) {
+                continue;
+            }
             let Some(folder) = Folder::take_over(found.path(), owner) else { continue };
-            // Releases up to 0.5.0 use no tags, and do not resume.
-            let is_useless = !tags.contains('-') || !is_worth_keeping([&folder]) || folder.has_expired();
+            let is_useless = !is_worth_keeping([&folder]) || folder.has_expired();
             if name.starts_with(&self.same_download) && resumed.is_none() {
                 resumed = Some(folder);
             } else if is_useless || name.starts_with(&self.same_destination) {

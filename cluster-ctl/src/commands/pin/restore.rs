@@ -57,7 +57,7 @@ pub(super) async fn one(session: &mut Session, tenant: Option<&str>, cid: &str) 
     Ok(())
 }
 
-/// Says for each pin whether its content is still there. A peer of an earlier release cannot tell.
+/// Says for each pin whether its content is still there. A Go peer cannot tell.
 async fn presence(client: &Client, pins: impl Iterator<Item = &Pin>) -> Vec<Presence> {
     let cids = Vec::from_iter(pins.map(|pin| parse_cid(&pin.cid).ok()));
     let (count, cids) = (cids.len(), Option::<Vec<_>>::from_iter(cids));

@@ -160,7 +160,7 @@ impl SpotChecker {
         }
     }
 
-    /// Returns the fingerprints that it claims; none for a release before 0.5.0.
+    /// Returns the fingerprints that it claims; none for a Go peer.
     async fn ask_for_share(&self, peer: PeerId) -> Result<Vec<u32>, CallError> {
         self.followers.lock().entry(peer).and_modify(|follower| follower.asked = Some(Instant::now()));
         let ShareReport { share, mut held } =

@@ -242,7 +242,7 @@ impl Decommission {
         if !roster.is_writer(&peer) {
             return Ok(());
         }
-        // Raft's log brings them. A peer of 0.4.0 does not say whether it has any, so that is not asked first.
+        // Raft's log brings them.
         let have_arrived = roster.is_raft || tables.count_replicas(vec![peer]).await == 1;
         require(have_arrived, "the peer has tokens, tenants or keys that have not arrived here yet")?;
         let mut heirs = roster.staying();

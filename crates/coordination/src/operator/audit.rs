@@ -57,8 +57,7 @@ impl AuditApi for AuditService {
                     trail.missing.push(peer);
                     continue;
                 };
-                // 0.3.0 knows no tenants, and answers with all entries.
-                entries.retain(|entry| tenant.as_ref().is_none_or(|tenant| *tenant == entry.tenant));
+
                 for entry in &mut entries {
                     if let Ok(owner) = entry.tenant.parse() {
                         entry.tenant = crate::ownership::tenants::label(&roster.rows(), &owner);

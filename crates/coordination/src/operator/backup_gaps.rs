@@ -117,9 +117,7 @@ impl BackupService {
                             let whose = root.tenant().map_or_else(|| "the operator".to_owned(), |owner| owner.to_string());
                             format!("the root {} of the file system (MFS) of {whose} on {peer}, which has no claim yet", root.cid)
                         }));
-                        if state.has_unlisted_content {
-                            lacks.push(format!("any new files (MFS) on {peer}, whose release does not list them"));
-                        }
+
                     }
                 }
                 StateKind::GuardedTables => {

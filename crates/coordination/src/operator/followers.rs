@@ -5,7 +5,6 @@ use crate::{
     PlaceOn, SpotChecker, follower_config, followers::add_root_coverage, pinset_reader::PinsetReader,
 };
 use cluster_core::{
-    capability::Capability,
     pinset::counters::{Counter, Counters},
     ports::{
         FollowerApi, InvitationApi, Network, SecretApi,
@@ -13,6 +12,7 @@ use cluster_core::{
         follower_api::{FollowerHealth, FollowersReport, Opened},
         secret_api::{RotateOptions, SecretStatus},
     },
+    release::Release,
     tables::Collaborative,
 };
 use std::sync::Arc;
@@ -36,7 +36,7 @@ impl FollowerApi for FollowerService {
                         .to_owned();
                 return Err(ApiError::Impossible { what: "open the cluster", cause });
             }
-            tables.require(Capability::Volunteers).await?;
+            roster.require(Release::PREVIOUS).await?;
             let mut invited = self.opening.invite(true, force).await?;
             let writers = invitations.writers().await?;
             if roster.place_on == PlaceOn::Untrusted {

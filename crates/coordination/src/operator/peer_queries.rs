@@ -162,6 +162,9 @@ impl QueryHandler {
             last_relays: self.roster.last_relays(),
             is_in_touch: self.tables.trust.is_in_touch(),
             missed_writers: self.sync_status.missed_writers().iter().map(ToString::to_string).collect(),
+            too_old_writers: self
+                .roster
+                .describe_writers_older_than(cluster_core::release::Release::PREVIOUS),
             has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,
             followers: self.roster.running().iter().filter(|peer| !self.roster.is_writer(peer)).count(),

@@ -7,7 +7,6 @@ use super::invitations::{InvitationService, newest_secret};
 use crate::{PeerQuery, SyncStatus, Tables, job_failures::JobFailures, roster::Roster};
 use cluster_core::{
     ClusterSecret, PeerId,
-    capability::Capability,
     keyring::{Keyring, Rotation},
     ports::{
         ConsistencyApi, SecretApi,
@@ -15,6 +14,7 @@ use cluster_core::{
         rpc::CallError,
         secret_api::{RecipientState, RotateOptions, SecretStatus},
     },
+    release::Release,
     secret::{Fingerprint, SecretKind},
     tables::{Invitations, Rows, SecretRotation, Write},
     trust::Trust,
@@ -150,7 +150,7 @@ impl SecretService {
 
     async fn state_of(&self, peer: PeerId, secret: Fingerprint) -> RecipientState {
         let roster = &self.roster;
-        if roster.is_foreign(&peer) || roster.has(&peer, Capability::Rotation) == Some(false) {
+        if roster.is_foreign(&peer) {
             let is_configured = self.tables.network.uses_current_secret(&peer);
             return if is_configured { RecipientState::Installed } else { RecipientState::Manual };
         }
@@ -168,7 +168,7 @@ impl SecretService {
     async fn prepare(&self, what: &'static str) -> Result<&Arc<Keyring>, ApiError> {
         let keyring = self.keyring(what)?;
         self.roster.may_write().await?;
-        self.tables.require(Capability::Rotation).await?;
+        self.roster.require(Release::PREVIOUS).await?;
         match self.roster.is_raft {
             true => self.tables.pinset.read_barrier().await?,
             false => self.tables.compare().await,

@@ -14,13 +14,13 @@ use crate::{
 use cluster_core::{
     Pin, PinKey,
     access::{Caller, Scopes},
-    capability::Capability,
     claims::{Action, Owner, TenantName, read, usage},
     ports::{
         BoxFuture, BoxStream, ClusterApi, TenantApi,
         cluster_api::ApiError,
         tenant_api::{Account, Edit, UsedOnDay},
     },
+    release::Release,
     tables::{Rows, Tenants, Write},
     tenant::{Day, Tenant},
 };
@@ -137,10 +137,7 @@ impl TenantApi for TenantService {
 
     fn create(&self, name: TenantName, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
-            // A peer of 0.4.0 finds a tenant by its name only if that is its ID.
-            let is_mixed = self.tables.require(Capability::ClaimsV2).await.is_err();
-            let mut owner =
-                name.as_id().unwrap_or_else(|| name.with_number(cluster_runtime::random().max(1)));
+            let owner = name.as_id().unwrap_or_else(|| name.with_number(cluster_runtime::random().max(1)));
             let write = |known: &Rows| {
                 let impossible = |cause| Err(ApiError::Impossible { what: "create the tenant", cause });
                 match resolve(known, &owner.name()) {
@@ -156,7 +153,6 @@ impl TenantApi for TenantService {
                                 .to_owned(),
                         );
                     }
-                    None if is_mixed && name.as_id().is_none() => owner = name.with_number(0),
                     _ => {}
                 }
                 let mut tenant = Tenant {
@@ -174,7 +170,7 @@ impl TenantApi for TenantService {
 
     fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
-            let may_rank = self.tables.require(Capability::TenantMerge).await.is_ok();
+            let may_rank = self.roster.require(Release::V0_7).await.is_ok();
             let write = |known: &Rows| {
                 let before = existing(known, &owner)?;
                 let mut tenant = before.clone();

@@ -12,7 +12,6 @@ use cluster_core::{
         ipfs_connector::{IpfsError, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{
@@ -86,10 +85,6 @@ impl PeerCalls for Peer {
             }
             Ok(Holdings { repo: self.informers.budget.cap(holdings.repo), ..holdings })
         })
-    }
-
-    fn exchange_facts(&self, from: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
-        Box::pin(async move { self.tables.answer_0_3(&from, facts).await.map_err(call_failed) })
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

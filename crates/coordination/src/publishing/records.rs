@@ -8,7 +8,6 @@ use std::{sync::Arc, time::Duration};
 
 use cluster_core::{
     PeerId, UnixMillis,
-    capability::Capability,
     naming::{Assignment, KeptRecord, Name, index::List, read},
     ports::{
         BoxFuture, RecordRouting,
@@ -110,10 +109,8 @@ impl RecordService {
             let ping = roster.last_ping(peer);
             match ping.report {
                 _ if *peer == roster.local => self.routing.is_some(),
-                Some(report) if report.has(Capability::Names) => {
-                    report.public_node || !(ping.has_node(peer) || report.follower)
-                }
-                _ => false,
+                Some(report) => report.public_node || !(ping.has_node(peer) || report.follower),
+                None => false,
             }
         });
         let reachable = roster.reachable();

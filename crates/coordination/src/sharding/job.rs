@@ -7,7 +7,6 @@ use super::{
 };
 use cluster_core::{
     Backoff, ErrorChain, PinKey, UnixMillis,
-    capability::Capability,
     ports::{BoxFuture, cluster_api::ApiError},
     shards::{Record, State, Step, read},
 };
@@ -81,7 +80,7 @@ impl Sharding {
         if self.roster.check_may_write().is_err() {
             return Ok(());
         }
-        let (this, is_first) = (self.clone(), self.tables.is_first_with(Capability::Shards));
+        let (this, is_first) = (self.clone(), self.tables.is_first_writer());
         let Due { steps: mut due, of_others } =
             self.pinset.view(move |view| this.due(view, is_first)).await?;
         if due.values().any(|(step, _)| step.needs_every_writer()) && !self.has_every_writer().await {

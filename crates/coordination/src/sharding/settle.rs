@@ -3,9 +3,9 @@
 use super::Sharding;
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
-    capability::Capability,
     claims::{self, Claim, Owner, exports::is_imported},
     ports::cluster_api::ApiError,
+    release::Release,
     shards::{Layout, Part, PartKind, Record, State, exports, read},
 };
 use std::collections::HashMap;
@@ -121,7 +121,7 @@ impl Sharding {
         let Some(mut claim) = claim.filter(|it| it.is_live() && it.pin.options.metadata != label) else {
             return Ok(());
         };
-        if self.tables.require(Capability::ShardClaims).await.is_err() {
+        if self.roster.require(Release::V0_7).await.is_err() {
             return Ok(());
         }
         claim.pin.options.metadata = label;

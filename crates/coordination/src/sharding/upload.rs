@@ -15,13 +15,13 @@ use crate::{
 use cluster_core::{
     Cid, Pin, PinKey, PinKind, PinOptions, UnixMillis,
     byte_size::ByteSize,
-    capability::Capability,
     ports::{
         add_api::{AddInputError, AddRequest, AddedEntry, CANNOT_ASSEMBLE},
         cluster_api::ApiError,
         ipfs_connector::says_no_room,
         upload_failure::Retry,
     },
+    release::Release,
     shards::{Form, Layout, Part, PartKind, Record, State, Wish, read},
 };
 use cluster_import::malformed;
@@ -76,7 +76,7 @@ impl ShardedUpload {
         }
         let is_derived = request.by.tenant.is_some();
         if is_derived {
-            sharding.tables.require(Capability::ShardClaims).await?;
+            sharding.roster.require(Release::V0_7).await?;
             options = public_options(&options);
         }
         let cutter = Cutter::new(options.shard_size);

@@ -37,7 +37,7 @@ impl PinCall {
                 Ok(statuses) if statuses.len() == keys.len() => {
                     return statuses.into_iter().map(Ok).collect();
                 }
-                // An older release does not have the method. Any other failure shows again for the pins that it affects.
+                // The failure shows again for the pins that it affects.
                 Ok(_) | Err(CallError::Failed { .. }) => {}
                 Err(error) => return vec![Err(error); keys.len()],
             }

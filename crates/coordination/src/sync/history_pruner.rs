@@ -143,7 +143,7 @@ impl HistoryPruner {
     fn warn_of_late_member(&self, peer: PeerId) {
         tracing::warn!(
             target: "crdt",
-            "{} cannot get the whole pinset: it runs Go IPFS Cluster or an earlier release, and the history that it \
+            "{} cannot get the whole pinset: it runs Go IPFS Cluster, and the history that it \
              would replay was pruned. Upgrade it",
             self.describe(peer)
         );

@@ -2,8 +2,8 @@
 //! (reference/copies.md#a-peer-that-may-be-behind). Whatever destroys content or gives a verdict asks here first.
 
 mod clocks;
-mod lineage;
 mod lost_blocks;
+mod member_releases;
 mod unaware_writers;
 mod watcher;
 
@@ -168,7 +168,7 @@ impl SyncStatus {
                 return Ok(false);
             }
             match history.catch_up_with(writer).await {
-                // It runs an earlier release, or belongs to a cluster with another name.
+                // It is a Go peer, or belongs to a cluster with another name.
                 Err(CallError::Failed { .. } | CallError::Refused { .. }) => Ok(true),
                 answer => answer,
             }

@@ -20,9 +20,6 @@ use std::{collections::BTreeMap, ops::Bound};
 /// How many claims a search looks at for one page, unless it sorts them.
 const MAX_LOOKED_AT: usize = 16_384;
 
-/// Key of the row in [`Tree::Meta`] that shows that all members of Raft once knew [`Rules::V2`](super::Rules).
-pub const USES_V2: &[u8] = b"claims/v2";
-
 /// Some claims, and the position from which to read on if there may be more.
 pub type Page = (Vec<Claim>, Option<Vec<u8>>);
 

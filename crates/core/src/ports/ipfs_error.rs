@@ -247,7 +247,7 @@ impl IpfsError {
 }
 
 /// Like [`IpfsError::is_no_room`], for an error that has come as text, as in a pin's status. Each such error of this release
-/// begins with the first phrase. The others are `ENOSPC`, `EDQUOT` and `EROFS` as Kubo, Go peers and older releases print them.
+/// begins with the first phrase. The others are `ENOSPC`, `EDQUOT` and `EROFS` as Kubo and Go peers print them.
 pub fn says_no_room(error: &str) -> bool {
     let error = error.to_ascii_lowercase();
     [

@@ -3,7 +3,6 @@
 use super::{Audience, Key, Row, Spec, Table};
 use crate::{
     PeerId,
-    capability::Capability,
     pinset::{RowReader, RowWriter},
 };
 use crdts::LWWReg;
@@ -159,13 +158,6 @@ impl Rows {
     /// Returns whether a row is for `audience`.
     pub fn has_any_for(&self, audience: Audience) -> bool {
         self.0.keys().any(|name| Spec::of(name).is_some_and(|spec| spec.audience == audience))
-    }
-
-    /// Leaves out the tables that 0.3.0 does not know.
-    #[must_use]
-    pub fn known_to_0_3(mut self) -> Self {
-        self.0.retain(|name, _| Spec::of(name).is_some_and(|spec| spec.capability == Capability::Facts));
-        self
     }
 
     /// Returns whether merging `other` would change nothing.

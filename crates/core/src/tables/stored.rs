@@ -3,7 +3,7 @@
 
 use super::{
     ALL, Audience, Claims, Floor, Floors, Rows, Spec, Table, Tombstones, Version, Write,
-    floor::{dropping, is_covered},
+    floor::dropping,
     rows::{VERSION, decode_version as decode, live, name_of, write_version},
     staged_version,
 };
@@ -18,7 +18,7 @@ use crate::{
 use sha2::{Digest as _, Sha256};
 use std::{collections::BTreeSet, ops::Bound};
 
-/// Key of the row in [`Tree::Requests`] in which 0.3.0 keeps all tables. Its snapshots for Raft have it too.
+/// Key of the row in [`Tree::Requests`] in which store format 8 keeps all tables.
 pub const FACTS_OF_0_3: &[u8] = b"facts";
 
 /// The key of a floor is this, then the prefix of its table.
@@ -422,28 +422,6 @@ pub fn summary(view: &dyn Snapshot, audience: Audience) -> Result<u64, StoreErro
         whole = whole.bytes(&view.get(Tree::Tables, &floor_key(spec))?.unwrap_or_default());
     }
     Ok(hash(&whole.finish()))
-}
-
-/// Adds to `reply` a tombstone for each row that a peer of 0.3.0 `has` and that was deleted. That release gave guarded rows to
-/// every peer and knows no floor, so it would go on honouring them.
-///
-/// # Errors
-/// When the store fails.
-pub fn add_deletions_for_0_3(view: &dyn Snapshot, has: &Rows, reply: &mut Rows) -> Result<(), StoreError> {
-    let floors = floors(view)?;
-    for (name, theirs) in has.iter().filter(|(_, theirs)| !theirs.val.is_empty()) {
-        let (time, author) = theirs.marker;
-        let made_up = || Version { val: Vec::new(), marker: (time.saturating_add(1), author) };
-        let ours = version(view, name)?.or_else(|| is_covered(&floors, name, theirs).then(made_up));
-        // The name may have been given to a new row since.
-        if let Some(ours) = ours.filter(|ours| ours.marker > theirs.marker) {
-            reply
-                .0
-                .entry(name.to_owned())
-                .or_insert_with(|| if ours.val.is_empty() { ours } else { made_up() });
-        }
-    }
-    Ok(())
 }
 
 pub(super) fn facts_of_0_3(view: &dyn Snapshot) -> Result<Option<Rows>, StoreError> {

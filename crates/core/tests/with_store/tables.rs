@@ -8,7 +8,7 @@ use cluster_core::{
         datastore::{Batch, Datastore, Durability, Tree},
     },
     tables::{
-        Change, Drains, Invitations, Rows, Write,
+        Change, Drains, Invitations, Write,
         comparing::{Answer, Comparison, Question, Scope},
         stored,
     },
@@ -214,25 +214,6 @@ fn the_facts_of_0_3_become_rows() {
     format::ensure(&old.store, Path::new("")).unwrap();
     assert!(old.tables() == new.tables() && old.mismatches().is_empty());
     assert_eq!(old.store.snapshot().unwrap().get(Tree::Requests, stored::FACTS_OF_0_3).unwrap(), None);
-}
-
-#[test]
-fn a_follower_of_0_3_learns_only_that_the_guarded_rows_which_it_has_are_deleted() {
-    let peer = Peer::new();
-    peer.put(1, 0..4);
-    let has = peer.tables().rows;
-    peer.put(2, 4..6);
-    peer.delete(3, 1..3);
-    peer.drop_tombstones(&[]);
-    peer.put(4, 2..3);
-    peer.delete(5, 3..5);
-    let mut reply = Rows::default();
-    stored::add_deletions_for_0_3(&*peer.store.snapshot().unwrap(), &has, &mut reply).unwrap();
-    assert_eq!(Vec::from_iter(reply.iter().map(|(name, _)| name)), ["pass/1", "pass/2", "pass/3"]);
-    assert!(reply.keys::<Invitations>().next().is_none());
-    let follower = Peer::new();
-    [has, reply].into_iter().for_each(|rows| follower.apply(&rows.into()));
-    assert_eq!(follower.keys(), [0].into());
 }
 
 #[test]

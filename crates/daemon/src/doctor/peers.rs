@@ -47,7 +47,7 @@ impl Report {
                     relays.lock().push(circuit(peer, &address));
                 }
                 let asked = now().0;
-                // Go peers and older releases have no answer.
+                // Go peers have no answer.
                 let settings = PeerQuery::Settings.ask::<PeerSettings>(own, &*calls).await.ok();
                 Ok(settings.map(|settings| {
                     (settings.time.abs_diff(settings.time.clamp(asked, now().0.max(asked))), settings)
@@ -76,6 +76,13 @@ impl Report {
                 "raft",
                 outage,
                 "start the members that are off; `cluster-ctl health network` shows those that are cut off",
+            );
+        }
+        if let Some(writers) = own_answers.iter().find_map(|answer| answer.too_old_writers.as_ref()) {
+            self.found(
+                "release",
+                writers,
+                "upgrade all peers to 0.6.0 first, or remove those with `cluster-ctl peers rm --forget`",
             );
         }
         let is_doubled = BTreeSet::from_iter(own_answers.iter().map(|answer| answer.process)).len()

@@ -266,7 +266,7 @@ impl InboundStreams for Streams {
         if rpc::PROTOCOLS.contains(&protocol) {
             self.calls.on_call(peer, protocol, stream);
         } else if CONTENT_PROTOCOLS.contains(&protocol) {
-            self.content.on_stream(peer, &protocol, stream);
+            self.content.on_stream(peer, stream);
         } else if let Some(lane) = raft::lane_of(&protocol) {
             self.raft.on_stream(peer, lane, stream);
         } else {

@@ -40,7 +40,7 @@ impl BandwidthCap {
     }
 
     /// Returns whether traffic of this priority is capped.
-    pub fn applies_to(&self, priority: Priority) -> bool {
+    fn applies_to(&self, priority: Priority) -> bool {
         self.bytes_per_second > 0 && priority != Priority::Interactive
     }
 

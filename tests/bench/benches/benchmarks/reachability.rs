@@ -157,7 +157,7 @@ fn priorities() {
 }
 
 fn idle() {
-    let clusters = [Program::Ours, Program::Release("CLUSTER_0_5_BIN")].map(|program| {
+    let clusters = [Program::Ours, Program::Release("CLUSTER_0_6_BIN")].map(|program| {
         let cluster =
             Cluster::new(&[]).unwrap().program(program).with_members([Holder::Node; IDLE_PEERS]).unwrap();
         cluster.members.iter().for_each(|member| member.until_offers(IDLE_PEERS).unwrap());
@@ -171,7 +171,7 @@ fn idle() {
     });
     let [ours, release] = [0, 1].map(|side| after[side] - before[side]);
     println!(
-        "{:.2} times the processor time of 0.5.0 ({ours:.1} s and {release:.1} s in two minutes)",
+        "{:.2} times the processor time of 0.6.0 ({ours:.1} s and {release:.1} s in two minutes)",
         ours / release
     );
 }
@@ -181,5 +181,5 @@ pub(crate) const MEASUREMENTS: &[Measurement] = &[
     ("relay", "256 MiB through a relay, and directly; needs root and nft", relay),
     ("caps", "A copy under a bandwidth cap, relayed and direct; needs root and nft", caps),
     ("priorities", "A read beside a copy, relayed and direct; needs root and nft", priorities),
-    ("idle", "24 peers at rest, beside 24 of the release in CLUSTER_0_5_BIN", idle),
+    ("idle", "24 peers at rest, beside 24 of the release in CLUSTER_0_6_BIN", idle),
 ];

@@ -131,10 +131,6 @@ impl PeerCalls for Calls {
         self.call(TRUSTED, async move |peer| peer.holdings().await)
     }
 
-    fn exchange_facts(&self, from: PeerId, facts: Rows) -> Answer<'_, Rows> {
-        self.call(OPEN, async move |peer| peer.exchange_facts(from, facts).await)
-    }
-
     fn recover(&self, key: PinKey) -> Answer<'_, LocalPinStatus> {
         self.call(TRUSTED, async move |peer| peer.recover(key).await)
     }

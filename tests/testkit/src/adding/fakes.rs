@@ -129,10 +129,6 @@ impl PeerCalls for Receiver {
         unexpected()
     }
 
-    fn exchange_facts(&self, _: PeerId, _: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
-        unexpected()
-    }
-
     fn confirm(&self, _: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
         unexpected()
     }

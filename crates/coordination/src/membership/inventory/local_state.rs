@@ -8,10 +8,7 @@ use crate::{
     SyncStatus,
     ownership::mfs::FreshRoot,
     pinset_reader::PinsetReader,
-    roster::{
-        Roster,
-        inventory_query::{InventoryQuery, Uploads},
-    },
+    roster::{Roster, inventory_query::InventoryQuery},
 };
 use cluster_core::{
     Cid, PeerId, PinDepth, PinKey, UnixMillis,
@@ -62,9 +59,6 @@ pub(crate) struct LocalState {
     pub(crate) kubo: KuboState,
     /// Why `kubo` is not known.
     pub(crate) kubo_error: Option<String>,
-    /// A peer of 0.4.0 tells only that it has a new upload or a fresh root, not which or whose.
-    #[serde(skip)]
-    pub(crate) has_unlisted_content: bool,
 }
 
 /// The answers of several peers.
@@ -80,15 +74,9 @@ impl LocalState {
         Self { kubo: KuboState::default(), kubo_error: None, ..self }
     }
 
-    /// Returns `None` if `peer` cannot answer: it is a Go peer, runs a release before 0.4.0, or does not trust this peer.
+    /// Returns `None` if `peer` cannot answer: it is a Go peer, or does not trust this peer.
     pub(crate) async fn ask(roster: &Roster, peer: PeerId) -> Result<Option<Self>, CallError> {
-        let ask = async {
-            if let Some(state) = InventoryQuery::LocalState.put(roster, peer).await? {
-                return Ok(Some(state));
-            }
-            let uploads = InventoryQuery::Uploads.put::<Uploads>(roster, peer).await?;
-            Ok(uploads.map(|uploads| Self { has_unlisted_content: uploads.has_new, ..Self::default() }))
-        };
+        let ask = InventoryQuery::LocalState.put(roster, peer);
         let late = CallError::Timeout { method: "Cluster.Ask", after: ANSWER_LIMIT };
         timeout(ANSWER_LIMIT, ask).await.unwrap_or(Err(late))
     }
@@ -212,7 +200,6 @@ impl Inventory {
             unclaimed_bytes: self.ipfs.unclaimed_bytes(),
             kubo_error: kubo.as_ref().err().cloned(),
             kubo: kubo.unwrap_or_default(),
-            has_unlisted_content: false,
         })
     }
 

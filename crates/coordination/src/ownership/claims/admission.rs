@@ -101,7 +101,7 @@ impl ClaimService {
                 quota = self.pinset.view(move |view| usage::quota(view, &owner, true)).await?;
             }
             claim.pin.allocations.clone_from(&details.receivers);
-            claim.pin.created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
+            claim.pin.created = pin.created.or_else(|| self.pin_service.arrivals.next());
             Action::Put { claim: claim.into(), request, admission: Admission::Check(quota) }
         } else {
             if !is_replacement {

@@ -4,7 +4,6 @@ use super::ClaimService;
 use crate::roster::upload_query::UploadQuery;
 use cluster_core::{
     Cid, ErrorKind, PeerId, Pin, PinKey, TrackerStatus,
-    capability::Capability,
     claims::{Claim, ClaimId, Owner},
     ports::{
         StatusApi,
@@ -81,8 +80,7 @@ impl ClaimService {
         let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(&id.0)).await? else { return Ok(false) };
         let mut holders = if pin.is_everywhere() { self.roster.running() } else { pin.allocations.clone() };
         holders.retain(|peer| self.counts(peer, &pin.allocations, pin.is_everywhere()));
-        let can_tell =
-            |peer| receivers.contains(peer) && self.roster.has(peer, Capability::Offers) == Some(true);
+        let can_tell = |peer| receivers.contains(peer) && self.roster.release_of(peer).is_some();
         if !holders.iter().all(can_tell) {
             return Ok(false);
         }

@@ -5,13 +5,13 @@ use super::{ClaimService, Details, operation};
 use cluster_core::{
     Pin, PinDepth, PinKey, PinOptions,
     access::{Caller, Scopes, weakening},
-    capability::Capability,
-    claims::{Action, Admission, Owner, Rules},
+    claims::{Action, Admission, Owner},
     ports::{
         ConsistencyApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
     },
+    release::Release,
 };
 
 /// How often a pin is checked again because it has changed between the check and the write.
@@ -73,16 +73,13 @@ impl ClaimService {
         Ok(pin)
     }
 
-    /// Ends the operator's pin beside those of tenants. `None` while a member of Raft would apply that differently.
-    pub(crate) async fn end_operators_pin(&self, key: PinKey, by: &Caller) -> Result<Option<Pin>, ApiError> {
-        if self.rules().await? == Rules::V1 {
-            return Ok(None);
-        }
+    /// Ends the operator's pin beside those of tenants.
+    pub(crate) async fn end_operators_pin(&self, key: PinKey, by: &Caller) -> Result<Pin, ApiError> {
         let pin = self
             .apply(key, Action::End { owner: Owner::Operator, request: None }, Precondition::None)
             .await?;
         self.pin_service.audit.record_pin(by, "unpin", &pin);
-        Ok(Some(pin))
+        Ok(pin)
     }
 
     /// Submits a pin or an unpin if `by` may make it. `action` is for the audit log.
@@ -159,12 +156,12 @@ impl ClaimService {
             (Rejection::AlreadyRecursive { .. }, _) if is_derived().await? => Precondition::None,
             _ => return outcome,
         };
-        let created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
+        let created = pin.created.or_else(|| self.pin_service.arrivals.next());
         let claim = self.draft(&Owner::Operator, Pin { created, ..(**pin).clone() }).into();
         let admission = Admission::Check(Default::default());
         // A row with a number of its own overwrites no pin that another peer has made meanwhile.
         let may_miss_a_pin = asked.is_upload && !self.roster.is_raft;
-        let has_own_number = may_miss_a_pin && self.tables.require(Capability::ClaimsV3).await.is_ok();
+        let has_own_number = may_miss_a_pin && self.roster.require(Release::V0_7).await.is_ok();
         let request = Some(if has_own_number { cluster_runtime::random() } else { 0 });
         let put = operation(pin.key(), Action::Put { claim, request, admission }, precondition);
         self.submit(Operation { request_id: asked.request_id.clone(), expires_in: asked.expires_in, ..put })

@@ -49,12 +49,8 @@ impl RecordService {
 
     /// Passes on the records of the outbox. Returns their number.
     pub(crate) async fn flush_outbox(&self) -> Result<usize, ApiError> {
-        // During an upgrade, a silent member of Raft may return with a release that knows no such rows.
-        let is_new =
-            |member| self.roster.has(&member, cluster_core::capability::Capability::Names) == Some(true);
-        let may_share = !self.roster.is_raft || self.roster.members().into_iter().all(is_new);
         let keys = self.pinset.read(|store| Ok(outbox::keys(store)?)).await?;
-        for key in keys.iter().filter(|_| may_share) {
+        for key in &keys {
             self.pass_on(*key).await?;
         }
         Ok(keys.len())

@@ -61,8 +61,8 @@ impl RepairService {
         let stays = |peer: &PeerId| situation.peers.get(peer).is_some_and(|seen| !seen.is_leaving);
         let balance = Balance::new(self.spaces(answers), stays);
         if balance.held().len() < 2 {
-            let cause = "that takes two running, trusted peers of version 0.3.0 or later that do not drain"
-                .to_owned();
+            let cause =
+                "that takes two running, trusted peers that neither drain nor run Go IPFS Cluster".to_owned();
             return Err(ApiError::Impossible { what: "rebalance", cause });
         }
         Ok(balance)

@@ -171,7 +171,7 @@ impl Worker {
             }
             .push((Pin { allocations: allocations.clone(), ..found.pin.clone() }, *etag));
         }
-        // Go peers and older releases unpin at once, so the planner applies the release rule in their place.
+        // Go peers unpin at once, so the planner applies the release rule in their place.
         for (peer, pins) in guarded {
             let mut questions = Questions::new();
             for (pin, _) in &pins {

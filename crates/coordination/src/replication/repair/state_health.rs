@@ -77,7 +77,7 @@ impl RepairService {
                 StateKind::MfsRoots => {
                     self.count_fresh_roots(states, &mut health).await?;
                     health.silent_state = self.silent_mfs(&silent).await?;
-                    only_on(|state| state.has_unlisted_content, "new files or uploads that lack copies")
+                    continue;
                 }
                 StateKind::GuardedTables => Vec::from_iter(self.exposure_of_tables(states).await),
                 StateKind::KuboMfs => kubos.iter().filter_map(KuboCopies::of_mfs).collect(),

@@ -33,7 +33,7 @@ use std::{
 /// How long a peer may take to say what it holds.
 const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 
-/// What a running peer has answered. A Go peer or an older release tells only its space.
+/// What a running peer has answered. A Go peer tells only its space.
 pub(super) struct Answer {
     pub(super) repo: RepoStat,
     pub(super) holdings: Option<Holdings>,

@@ -4,7 +4,7 @@
 //! the other side of an even split knows of no cut, and nobody can tell it from one that is off.
 
 use super::SyncStatus;
-use cluster_core::{PeerId, capability::Capability};
+use cluster_core::{PeerId, release::Release};
 use cluster_runtime::steady_now;
 use futures_util::future::join_all;
 use std::{collections::BTreeSet, time::Duration};
@@ -77,7 +77,7 @@ impl SyncStatus {
 
     /// Of a writer that was not heard since this peer's start, it is not known which peers it has met.
     fn would_distrust_new_peers(&self, silent: &PeerId, sides: &Sides) -> bool {
-        self.roster.has(silent, Capability::Strangers) == Some(true)
+        self.roster.release_of(silent) >= Some(Release::V0_7)
             && self.state.touch.lock().would_fall_behind(silent, &sides.near, sides.far.len())
     }
 

@@ -37,7 +37,7 @@ impl SyncStatus {
             self.note_deliveries(),
             self.give_up_lost_blocks(),
         );
-        join3(Box::pin(self.compare_clocks()), contact, Box::pin(self.watch_lineage_support())).await;
+        join3(Box::pin(self.compare_clocks()), contact, Box::pin(self.watch_member_releases())).await;
     }
 
     /// A follower connects only on demand: a thousand of them would keep the writers busy with heartbeats.
@@ -140,7 +140,7 @@ impl SyncStatus {
             }
             touch.missed()
         };
-        let may_rotate = |writer: &&PeerId| !roster.runs_earlier_release(writer);
+        let may_rotate = |writer: &&PeerId| !roster.pings_like_go(writer);
         let reached = writers.keys().filter(may_rotate).filter(|writer| !missed.contains(writer));
         let is_sure = match reached.min_by_key(|_| random()) {
             // A follower has no guarded rows, and nobody merges from it.

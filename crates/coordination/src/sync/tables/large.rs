@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use cluster_core::{
     PeerId,
-    capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError},
     tables::{Audience, Rows, UsesShards, Write, comparing::Scope, stored},
 };
@@ -21,7 +20,7 @@ const COMPARE_EVERY: Duration = Duration::from_secs(3);
 impl Tables {
     /// Stores rows that go with no pin, and returns them.
     pub(crate) async fn store(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
-        self.check_may_write().await?;
+        self.roster.may_write().await?;
         let rows = self.stamp(writes).await?;
         self.consensus.change_tables(rows.clone().into()).await?;
         Ok(rows)
@@ -44,12 +43,7 @@ impl Tables {
             join(self.tell(peer, public.clone()), all).await;
         };
         let mut peers = roster.present();
-        peers.retain(|peer| {
-            *peer != roster.local
-                && !roster.is_volunteer(peer)
-                && !roster.is_foreign(peer)
-                && roster.has(peer, Capability::TableSync) != Some(false)
-        });
+        peers.retain(|peer| *peer != roster.local && !roster.is_volunteer(peer) && !roster.is_foreign(peer));
         stream::iter(peers).for_each_concurrent(ASKED_AT_ONCE, tell).await;
     }
 

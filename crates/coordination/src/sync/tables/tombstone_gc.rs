@@ -4,7 +4,6 @@ use super::Tables;
 use crate::sync::tables::anti_entropy::Exchanged;
 use cluster_core::{
     PeerId, UnixMillis,
-    capability::Capability,
     ports::cluster_api::ApiError,
     tables::{Change, Retired, comparing::Scope, stored},
 };
@@ -58,7 +57,8 @@ impl Tables {
             return Ok(false);
         }
         let is_safe = match roster.is_raft {
-            true => writers.iter().all(|member| roster.has(member, Capability::TableSync) == Some(true)),
+            // Every member applies the log in the same order.
+            true => true,
             // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
             // has written until then.
             false => {
@@ -73,7 +73,7 @@ impl Tables {
                 tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
             }
         } else if !*has_told {
-            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
+            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away");
         }
         *has_told = !is_safe;
         Ok(is_safe && !due_floors(authors).await?.is_empty())

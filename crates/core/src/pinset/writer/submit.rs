@@ -12,15 +12,11 @@ use super::{
 };
 use crate::{
     Pin, PinKey, ReplicationFactors, UnixMillis,
-    claims::{
-        Rules,
-        deciding::{Decided, Setting, decide, meets_claims},
-        read::USES_V2,
-    },
+    claims::deciding::{Decided, Setting, decide, meets_claims},
     clocks::expiry_time,
     ports::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
-        datastore::{StoreError, Tree},
+        datastore::StoreError,
     },
     tables::{Change, Claims, Rows, Table, stored},
 };
@@ -103,9 +99,7 @@ impl<B: Backend> Writer<B> {
         if author.is_some() && self.after_tombstones.is_none() {
             self.after_tombstones = Some(stored::after_tombstones(self.staged.committed(), &Claims::SPEC)?);
         }
-        if author.is_none() && operation.kind.claim().is_some_and(|change| change.rules >= Rules::V2) {
-            self.staged.put(Tree::Meta, USES_V2.to_vec(), Vec::new());
-        }
+
         // The members of Raft must all decide alike, so its log has a time that is corrected already.
         let expiry_time = if author.is_some() { expiry_time(self.staged.committed(), now)? } else { now };
         let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));

@@ -245,10 +245,6 @@ impl PeerCalls for FakePeer {
         self.answer("holdings".to_owned(), &holdings())
     }
 
-    fn exchange_facts(&self, _: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
-        self.answer("exchange_facts".to_owned(), &facts)
-    }
-
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {
         let pins =
             keys.iter().map(|key| IpfsPin { cid: key.cid(), status: IpfsPinStatus::Recursive }).collect();

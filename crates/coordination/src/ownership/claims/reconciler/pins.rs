@@ -7,7 +7,6 @@ use super::{
 use crate::{pins::service::CHANGED_AT_ONCE, sync::status::Changes};
 use cluster_core::{
     PeerId,
-    capability::Capability,
     claims::{Action, Claim, Mismatch, read},
     clocks::expiry_time,
     pinset::removed,
@@ -34,7 +33,7 @@ impl ClaimReconciler {
             let mut pause = delay_after(began, SECOND / 2);
             match found {
                 Ok(found) if found.is_empty() => waits_since = None,
-                Ok(found) if self.tables.is_first_with(Capability::ClaimsV2) => {
+                Ok(found) if self.tables.is_first_writer() => {
                     // A peer can have a pin before the claim that it is for. So the pins were read first, then all rows are
                     // fetched, and a pin is changed only if it is still the same.
                     wants_sync |= found.iter().any(|found| found.mismatch().is_some());
@@ -57,7 +56,7 @@ impl ClaimReconciler {
                 }
                 other => self.work.failures.report(JOB, other.map(drop)),
             }
-            if self.tables.is_first_with(Capability::ClaimsV2) {
+            if self.tables.is_first_writer() {
                 self.work.failures.report("end expired claims", self.handle_due().await);
             }
             sleep(pause).await;

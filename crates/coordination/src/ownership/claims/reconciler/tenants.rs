@@ -5,7 +5,6 @@ use crate::pins::service::CHANGED_AT_ONCE;
 use cluster_core::{
     PinKey,
     access::Caller,
-    capability::Capability,
     claims::{Claim, Owner, read},
     ports::cluster_api::ApiError,
     tables::{Tenants, stored},
@@ -19,8 +18,8 @@ use std::{
 };
 use tokio::time::{Instant, sleep};
 
-/// A failed claim stays as it is, so that `tenant restore` does not take it for one that the removal has ended. Only a peer of
-/// 0.4.0 could give the ID to a new tenant, who must not see it.
+/// A failed claim stays as it is, so that `tenant restore` does not take it for one that the removal has ended. After a removal
+/// that 0.4.0 has stored, the ID may belong to a new tenant, who must not see it.
 fn ends_with_tenant(claim: &Claim, tenant: &Tenant) -> bool {
     tenant.removed.is_some() && (claim.is_live() || (claim.is_listed() && !tenant.is_removal_final))
 }
@@ -32,9 +31,7 @@ impl ClaimReconciler {
         loop {
             sleep(SECOND).await;
             let rows = self.roster.rows();
-            if self.work.has_missed_changes.swap(false, Relaxed)
-                || !self.tables.is_first_with(Capability::ClaimsV2)
-            {
+            if self.work.has_missed_changes.swap(false, Relaxed) || !self.tables.is_first_writer() {
                 (seen, applied) = Default::default();
             } else if !Arc::ptr_eq(&rows, &std::mem::replace(&mut seen, rows.clone())) {
                 for (owner, tenant) in Vec::from_iter(rows.list::<Tenants>()) {
@@ -78,13 +75,10 @@ impl ClaimReconciler {
 
     /// Ends the claims of removed tenants on these CIDs, and gives the others their new factors. The pins follow by reconciling.
     pub(super) async fn apply_settings(&self, keys: Vec<PinKey>) -> Result<(), ApiError> {
-        if keys.is_empty() || !self.tables.is_first_with(Capability::ClaimsV2) {
+        if keys.is_empty() || !self.tables.is_first_writer() {
             return Ok(());
         }
-        // A peer of 0.4.0 may have given the ID of a removed tenant again.
-        if self.tables.require(Capability::ClaimsV2).await.is_err() {
-            self.tables.sync_rows().await?;
-        }
+
         let service = self.claims.clone();
         let found = self.pinset.read(move |store| {
             let (view, mut changed, mut ended) = (store.snapshot()?, Vec::new(), Vec::new());

@@ -113,7 +113,7 @@ impl RelayServer {
             .admit(self.untrusted(ends).collect())
             .ok_or(Status::ResourceLimitExceeded)?;
         let circuit = Circuit { ends, slot };
-        // 0.5.0 accepts a circuit only on the connection that has carried its reservation.
+        // A connection may be dead without having fallen silent yet.
         for connection in connections {
             let offer = async {
                 let opened = self.host.open_on(destination, Some(connection), STOP).await;

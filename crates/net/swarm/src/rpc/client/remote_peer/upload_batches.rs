@@ -23,7 +23,7 @@ const UPLOADS_PER_CALL: usize = 32;
 const AT_ONCE: usize = 2;
 const LINGER: Duration = Duration::from_millis(4);
 
-/// After a failed call, uploads go alone for this long. Go peers and releases up to 0.4.0 lack the method.
+/// After a failed call, uploads go alone for this long. Go peers lack the method.
 const RETRY_AFTER: Duration = Duration::from_mins(1);
 
 /// `None` if the call has failed as a whole.
