@@ -19,7 +19,7 @@ pub(crate) enum SecretCommand {
         /// Also give it to all followers, and so to anybody who has the old secret
         #[arg(long)]
         followers: bool,
-        /// Do so although half of the writers or more are silent. Make sure that they are off
+        /// Do so although a writer is silent, and has not said that it stops. Make sure that it is off
         #[arg(long)]
         force: bool,
     },

@@ -7,7 +7,6 @@ use std::{collections::BTreeMap, time::Duration};
 /// Another peer that may change the pinset.
 #[derive(Debug)]
 struct Writer {
-    known_since: UnixMillis,
     /// Since when it is connected or heard.
     present_since: Option<UnixMillis>,
     /// Since when it may have changes that this peer lacks.
@@ -40,13 +39,8 @@ impl Touch {
         self.writers.retain(|peer, _| writers.contains_key(peer));
         let has_new = self.writers.len() < writers.len();
         for (peer, is_present) in writers {
-            let new = Writer {
-                known_since: now,
-                present_since: None,
-                missed_since: Some(now),
-                was_reached: false,
-                vouches: false,
-            };
+            let new =
+                Writer { present_since: None, missed_since: Some(now), was_reached: false, vouches: false };
             let writer = self.writers.entry(*peer).or_insert(new);
             writer.present_since = is_present.then(|| writer.present_since.unwrap_or(now));
             if !is_present {
@@ -138,27 +132,9 @@ impl Touch {
         self.list(|writer| self.is_recent(now, writer.missed_since))
     }
 
-    /// Returns for how long this peer has been out of touch with `writer`.
-    pub fn missed_for(&self, now: UnixMillis, writer: &PeerId) -> Duration {
-        let since = self.writers.get(writer).and_then(|writer| writer.missed_since);
-        since.map_or(Duration::ZERO, |since| now.since(since))
-    }
-
     /// Lists the writers that came less than `time` ago.
     pub fn come_within(&self, now: UnixMillis, time: Duration) -> Vec<PeerId> {
         self.list(|writer| writer.present_since.is_some_and(|since| now.since(since) < time))
-    }
-
-    /// Returns whether the writer `silent` must know that it is cut off, if it still runs. At worst, it is one of
-    /// `far_side` writers that hear each other. Those of the `near_side` that came after it had gone are unknown to it, so it does not miss them.
-    pub fn would_fall_behind(&self, silent: &PeerId, near_side: &[PeerId], far_side: usize) -> bool {
-        let Some(silent) = self.writers.get(silent) else { return false };
-        let was_known_to_it =
-            |writer: &&Writer| silent.missed_since.is_none_or(|gone| writer.known_since <= gone);
-        let missed_others =
-            near_side.iter().filter_map(|peer| self.writers.get(peer)).filter(was_known_to_it);
-        let this_peer = 1;
-        is_smaller_side(far_side, this_peer + missed_others.count())
     }
 
     /// Writers that were never reached do not count: the peerstore may name many that are long gone.
@@ -166,8 +142,7 @@ impl Touch {
         let is_gone = |writer: &Writer| {
             writer.was_reached && writer.present_since.is_none() && self.is_recent(now, writer.missed_since)
         };
-        let own_side = 1 + self.list(|writer| writer.present_since.is_some()).len();
-        is_smaller_side(own_side, self.list(is_gone).len())
+        self.list(is_gone).len() > 1 + self.list(|writer| writer.present_since.is_some()).len()
     }
 
     fn is_recent(&self, now: UnixMillis, since: Option<UnixMillis>) -> bool {
@@ -177,11 +152,6 @@ impl Touch {
     fn list(&self, admit: impl Fn(&Writer) -> bool) -> Vec<PeerId> {
         self.writers.iter().filter(|(_, writer)| admit(writer)).map(|(peer, _)| *peer).collect()
     }
-}
-
-/// Half of the writers are not the smaller side of a cut: after one of two has failed, the other must go on.
-fn is_smaller_side(own_side: usize, other_side: usize) -> bool {
-    own_side < other_side
 }
 
 #[cfg(test)]
@@ -221,18 +191,6 @@ mod tests {
         assert!(touch.may_vouch(later));
         touch.on_heard_of(later, &PeerId::random());
         assert!(touch.is_behind(later));
-    }
-
-    #[test]
-    fn a_silent_writer_misses_only_the_writers_that_it_has_known() {
-        let (mut touch, [near, silent]) = half_reached();
-        assert!(touch.would_fall_behind(&silent, &[near], 1));
-        assert!(!touch.would_fall_behind(&silent, &[near], 2));
-        assert!(!touch.would_fall_behind(&silent, &[], 1));
-
-        let newcomer = PeerId::random();
-        touch.observe(START.plus(PATIENCE), &[(newcomer, true), (silent, false)].into());
-        assert!(!touch.would_fall_behind(&silent, &[newcomer], 1));
     }
 
     #[test]

@@ -17,7 +17,6 @@ use cluster_core::{
     release::Release,
     secret::{Fingerprint, SecretKind},
     tables::{Invitations, Rows, SecretRotation, Write},
-    trust::Trust,
 };
 use cluster_runtime::{blocking, round};
 use futures_util::future::join_all;
@@ -177,6 +176,23 @@ impl SecretService {
         self.reconcile().await.map(|()| keyring)
     }
 
+    /// A member of Raft admits nobody without the majority, and in a restricted cluster the secret grants no trust.
+    async fn refuse_beside_silent_writers(&self, what: &'static str) -> Result<(), ApiError> {
+        if self.roster.is_raft || self.tables.trust.is_restricted() {
+            return Ok(());
+        }
+        let silent = self.sync_status.silent_writers_that_may_run().await;
+        if silent.is_empty() {
+            return Ok(());
+        }
+        let cause = format!(
+            "these writers do not answer, and have not said that they stop: {}. If one still runs, it goes on trusting whoever has \
+             the old secret. Reconnect them, or make sure that they are off and add --force",
+            self.roster.names_of(&silent)
+        );
+        Err(ApiError::Impossible { what, cause })
+    }
+
     /// Rotates to a new secret, and waits for the running `recipients`.
     async fn replace(
         &self,
@@ -272,17 +288,8 @@ impl SecretApi for SecretService {
                     "--followers would admit the peers that the last rotation has excluded: run `secret retire` first",
                 );
             }
-            let secret_grants_trust =
-                !self.roster.is_raft && self.tables.trust.effective() == Trust::Everyone;
-            if secret_grants_trust && !force {
-                let unaware = self.sync_status.writers_unaware_of_a_cut().await;
-                if !unaware.is_empty() {
-                    return refuse(&format!(
-                        "these writers do not answer, and if they still run, they go on trusting whoever has the old secret: {}. \
-                         Reconnect them, or make sure that they are off and add --force",
-                        self.roster.names_of(&unaware)
-                    ));
-                }
+            if !force {
+                self.refuse_beside_silent_writers(WHAT).await?;
             }
             let recipients = self.recipients().await?;
             let left_out = self.roster.known_followers().difference(&recipients).count();

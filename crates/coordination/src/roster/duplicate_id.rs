@@ -3,7 +3,7 @@
 
 use crate::{PeerQuery, roster::Roster};
 use cluster_core::PeerId;
-use cluster_runtime::{random, round};
+use cluster_runtime::round;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -27,8 +27,8 @@ pub struct DuplicateIdDetector {
 }
 
 impl DuplicateIdDetector {
-    pub(crate) fn new(roster: Arc<Roster>, interval: Duration) -> Self {
-        Self { roster, interval, process: random(), processes: Mutex::default(), found: Mutex::default() }
+    pub(crate) fn new(roster: Arc<Roster>, interval: Duration, process: u64) -> Self {
+        Self { roster, interval, process, processes: Mutex::default(), found: Mutex::default() }
     }
 
     /// Runs the job.

@@ -63,6 +63,11 @@ pub struct PeerReport {
     pub(crate) is_behind: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follower: bool,
+    /// Whether its `trusted_peers` is a list, so that the secret makes nobody trusted there.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_trust_list: bool,
+    /// A random number that is new at each start.
+    pub(crate) process: u64,
     /// For a follower that keeps a share, about how many sixteenths of the pins that has. Each change costs a ping.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) share: Option<u8>,

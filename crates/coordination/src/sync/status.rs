@@ -4,7 +4,7 @@
 mod clocks;
 mod lost_blocks;
 mod member_releases;
-mod unaware_writers;
+mod stopped_writers;
 mod watcher;
 
 use crate::{
@@ -76,6 +76,8 @@ pub(crate) struct State {
     has_joined: AtomicBool,
     /// The writers that others were waiting for when this peer was behind. It may never have met them.
     heard_of: Mutex<BTreeSet<PeerId>>,
+    /// For each writer, the last of its processes that has said farewell.
+    stopped_processes: Mutex<BTreeMap<PeerId, u64>>,
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
@@ -88,6 +90,7 @@ impl State {
             touch: Mutex::new(Touch::new(steady_now(), config.patience)),
             has_joined: AtomicBool::new(false),
             heard_of: Mutex::default(),
+            stopped_processes: Mutex::default(),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
             may_listen: watch::Sender::new(false),
@@ -118,6 +121,11 @@ impl SyncStatus {
         let writers = self.writers().await;
         let is_heard = |writer: &PeerId| self.roster.state(writer).is_running();
         if writers.keys().any(is_heard) { Vec::new() } else { writers.into_keys().collect() }
+    }
+
+    /// Returns whether `writer` answers this peer under its own identity.
+    pub async fn is_answered_by(&self, writer: PeerId) -> bool {
+        self.roster.settings_of(writer).await.is_some()
     }
 
     /// Notes whether a writer has said that this peer is removed. That cannot come as a row, since nobody talks to such a peer.

@@ -154,6 +154,7 @@ impl RunningPeer {
                 _ = tokio::time::timeout(STOP_LIMIT, assembly.recorder.record(has_other_members)).await;
             }
         }
+        Box::pin(assembly.peer.sync_status.say_farewell()).await;
         orderly &= tokio::time::timeout(STOP_LIMIT, assembly.swarm.stop()).await.is_ok();
         if let Some(public) = assembly.public.take() {
             orderly &= tokio::time::timeout(STOP_LIMIT, public.stop()).await.unwrap_or(false);

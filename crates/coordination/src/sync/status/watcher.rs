@@ -79,6 +79,9 @@ impl SyncStatus {
         let admits_old_secret =
             self.keyring.as_ref().zip(rotation).is_some_and(|(keyring, newest)| keyring.lags_behind(&newest));
         let is_in_touch = self.state.touch.lock().is_sure(steady_now()) && !admits_old_secret;
+        self.tables
+            .trust
+            .note_met(writers.iter().filter(|(_, is_present)| **is_present).map(|(writer, _)| *writer));
         self.tables.trust.note_contact(is_in_touch, writers.keys().copied());
     }
 

@@ -145,8 +145,7 @@ fn a_peer_that_has_missed_a_rotation_trusts_no_new_holder_of_the_old_secret() {
     until_ok(behind, "ctl name export site -o key");
     until_ok(behind, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
     behind.peer.stop().unwrap();
-    script(rotating, "ctl secret rotate").fails_with("--force");
-    script(rotating, "ctl secret rotate --force").ok();
+    script(rotating, "ctl secret rotate").ok();
     rotating.peer.stop().and_then(|()| behind.peer.start()).unwrap();
 
     thief.peer.join(&[behind.peer.swarm_address()]);
@@ -164,58 +163,37 @@ fn a_peer_that_has_missed_a_rotation_trusts_no_new_holder_of_the_old_secret() {
     }
 }
 
-/// Starts `near` writers, and one more that is then cut off from them, with a holder of the secret that has not started yet.
-#[cfg(target_os = "linux")]
-fn cut_off_last_writer(near: u8) -> (Cluster, TestPeer) {
-    let machines = cluster_testkit::two_sides::TwoSides::build(near, 2).unwrap();
-    let writers = vec![Node; usize::from(near) + 1];
-    let cluster = Cluster::new(&WATCHFUL).unwrap().network(machines).with_peers(&writers, &[]).unwrap();
-    let (far, others) = cluster.members.split_last().unwrap();
-    for other in others {
-        add_reaches(other, far);
-        until_ok(far, &format!("grep -q {} peer/trust.json", other.peer.id()));
-    }
-    let mut thief = cluster.make(Node, &WATCHFUL).unwrap();
-    thief.peer.join(&[far.peer.swarm_address()]);
-    cluster.machines().unwrap().cut().unwrap();
-    (cluster, thief)
+#[test]
+fn a_rotation_is_refused_beside_a_silent_writer_that_may_still_run() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
+    let [rotating, _, silent] = &mut cluster.members[..] else { unreachable!() };
+    // The farewell of its first process says nothing of the second.
+    silent.peer.stop().and_then(|()| silent.peer.start()).unwrap();
+    add_reaches(silent, rotating);
+    let heard = |peer: &TestPeer| {
+        let pings = json(peer, "/monitor/metrics/ping");
+        pings
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|ping| ping["peer"] == silent.peer.id())
+            .map(|ping| ping["value"].clone())
+    };
+    rotating.until("it has the new ping", || Ok(heard(rotating) == heard(silent))).unwrap();
+    silent.peer.freeze(true).unwrap();
+    script(rotating, "ctl secret rotate").fails_with(silent.peer.id());
+    silent.peer.kill().unwrap();
+    script(rotating, "ctl secret rotate --force").ok();
 }
 
 #[test]
-#[cfg(target_os = "linux")]
-#[ignore = "needs root"]
-fn a_writer_that_is_cut_off_during_a_rotation_trusts_no_new_holder_of_the_old_secret() {
-    let (cluster, mut thief) = cut_off_last_writer(2);
-    script(&cluster.members[0], "ctl secret rotate").ok();
-    thief.peer.start().unwrap();
-    let far = &cluster.members[2];
-    far.until("it hears the thief", || Ok(!reason(far, &thief).is_empty())).unwrap();
-    assert_eq!(reason(far, &thief), "stranger");
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-#[ignore = "needs root"]
-fn one_of_two_writers_takes_new_peers_alone_and_so_the_other_refuses_to_rotate() {
-    let (mut cluster, mut newcomer) = cut_off_last_writer(1);
-    script(&cluster.members[0], "ctl secret rotate").fails_with(cluster.id(1));
-    newcomer.peer.start().unwrap();
-    let far = &cluster.members[1];
-    far.until("it trusts the newcomer", || Ok(reason(far, &newcomer) == "has-secret")).unwrap();
-    cluster.members[1].peer.kill().unwrap();
-    script(&cluster.members[0], "ctl secret rotate --force").ok();
-}
-
-#[test]
-fn a_replacement_makes_no_majority_against_a_writer_that_has_never_met_it() {
+fn one_of_two_writers_takes_a_replacement_that_knows_of_the_silent_one() {
     let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
     let mut replacement = cluster.make(Node, &WATCHFUL).unwrap();
     let [staying, silent] = &mut cluster.members[..] else { unreachable!() };
     until_ok(staying, &format!("grep -q {} peer/trust.json", silent.peer.id()));
     silent.peer.kill().unwrap();
     staying.until_offers(1).unwrap();
-    // The command also has the peer note that the writer has gone.
-    script(staying, "ctl secret rotate").fails_with(silent.peer.id());
     replacement.peer.start().unwrap();
     add_reaches(&replacement, staying);
 
@@ -224,6 +202,23 @@ fn a_replacement_makes_no_majority_against_a_writer_that_has_never_met_it() {
     }
     staying.ctl(&["peers", "rm", "--forget", "--force", silent.peer.id()]).unwrap();
     script(staying, "ctl secret rotate").ok();
+}
+
+#[test]
+fn a_peer_that_was_stopped_right_after_it_joined_trusts_no_new_holder_of_the_old_secret() {
+    let mut cluster = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
+    let [mut behind, mut thief] = [(); 2].map(|()| cluster.make(Node, &WATCHFUL).unwrap());
+    let rotating = &mut cluster.members[0];
+    let cid = script(rotating, "echo text | ctl add -Q -").ok();
+    behind.peer.start().unwrap();
+    until_ok(&behind, &format!("ctl pin ls {cid}"));
+    behind.peer.kill().unwrap();
+    script(rotating, "ctl secret rotate --force").ok();
+    rotating.peer.stop().and_then(|()| behind.peer.start()).unwrap();
+
+    thief.peer.join(&[behind.peer.swarm_address()]);
+    thief.peer.start().unwrap();
+    behind.until("it hears the thief", || Ok(reason(&behind, &thief) == "stranger")).unwrap();
 }
 
 #[test]
