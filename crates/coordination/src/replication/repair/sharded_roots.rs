@@ -131,7 +131,7 @@ impl ShardedRoots {
     pub(super) fn add_to(&self, census: &mut Census) {
         self.weakest.iter().for_each(|weakest| count(census, *weakest));
         let is_arriving = |(pin, own): &&(Pin, Census)| {
-            own.no_copy() > 0 && pin.reference.is_none() && super::content_health::is_new(pin)
+            own.no_copy() > 0 && pin.reference.is_none() && super::incomplete_copies::is_new(pin)
         };
         census.arriving += self.roots.values().filter(is_arriving).count() as u64;
     }

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     Pin, PinKey, ReplicationFactors, UnixMillis,
-    claims::deciding::{Decided, Setting, decide, meets_claims},
+    claims::deciding::{Decided, WriterState, decide, meets_claims},
     clocks::expiry_time,
     ports::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
@@ -55,10 +55,14 @@ impl<B: Backend> Writer<B> {
             false => {
                 let (pin, row) = before.as_ref().map(|before| (&before.pin, &before.row[..])).unzip();
                 let planned = plan(operation, &key, pin, row, replication, &self.staged, date)?;
-                planned.map(|planned| Decided { planned: Some(planned), rows: Rows::default(), own: None })
+                planned.map(|planned| Decided {
+                    planned: Some(planned),
+                    rows: Rows::default(),
+                    owners_view: None,
+                })
             }
         };
-        let Decided { planned, rows, own } = match decided {
+        let Decided { planned, rows, owners_view: own } = match decided {
             Ok(decided) => decided,
             Err(rejection) => return Ok(Err(rejection)),
         };
@@ -104,7 +108,17 @@ impl<B: Backend> Writer<B> {
         let expiry_time = if author.is_some() { expiry_time(self.staged.committed(), now)? } else { now };
         let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
         decide(
-            &Setting { staged, key, before, hidden, defaults, author, now: date, expiry_time, not_before },
+            &WriterState {
+                staged,
+                key,
+                before,
+                hidden_versions: hidden,
+                defaults,
+                author,
+                now: date,
+                expiry_time,
+                not_before,
+            },
             operation,
         )
     }

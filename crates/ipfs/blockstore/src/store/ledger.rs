@@ -32,7 +32,7 @@ pub(super) enum Use {
     Held,
     /// So many counted pins need it; at least one.
     Pins(u64),
-    /// No counted pin has needed it since this [stamp](super::upkeep::Due::stamp).
+    /// No counted pin has needed it since this [stamp](super::PendingUpkeep::stamp).
     Unpinned(u64),
 }
 

@@ -7,11 +7,11 @@ use super::{
     pack_file,
     packs::Packs,
     pages,
+    pending_upkeep::PendingUpkeep,
     put_log::PutLog,
     rows::{self, FORMAT, LEDGER, LOCATIONS, LOST, Location, META, PINS, RECOUNT, UNCOUNTED, UPLOADS},
     space::Space,
     stamping::Stamping,
-    upkeep::PendingUpkeep,
     uploads::Uploads,
 };
 use super::{catch_up::unless_disk_fails, disks::Disks};
