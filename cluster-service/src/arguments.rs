@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 /// Run an IPFS Cluster peer.
 #[derive(Debug, Parser)]
-#[command(disable_version_flag = true, version = env!("CARGO_PKG_VERSION"))]
+#[command(disable_version_flag = true, version = cluster_cli::GO_CLUSTER_VERSION)]
 #[command(after_help = "init --ipfs embedded\n\
     daemon\n\
     --config /srv/cluster doctor")]

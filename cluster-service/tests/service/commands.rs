@@ -405,11 +405,7 @@ fn names_versions_and_help_are_the_expected_ones() {
     );
     assert_eq!(text(&plain(&["-v"]).stdout), "cluster-service version 1.1.6\n");
     assert_eq!(text(&plain(&["version"]).stdout), "1.1.6\n");
-    let own = format!(
-        "ipfs-cluster-rs {} ({})\n",
-        include_str!("../../suite-version").trim(),
-        env!("BUILT_COMMIT")
-    );
+    let own = format!("ipfs-cluster-rs {} ({})\n", env!("CARGO_PKG_VERSION"), env!("BUILT_COMMIT"));
     assert_eq!(text(&plain(&["version"]).stderr), own);
     let folder = tempfile::tempdir().unwrap();
     let other = folder.path().join("ipfs-cluster-service");

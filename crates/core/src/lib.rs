@@ -24,6 +24,7 @@ pub mod fuzzing;
 pub mod garbage;
 pub mod gathering;
 pub mod go_duration;
+mod go_version;
 pub mod inventory;
 pub mod invitation;
 pub mod keyring;

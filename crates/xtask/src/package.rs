@@ -15,7 +15,7 @@ use platform::Platform;
 use std::{env, fs, path::PathBuf, process::Command};
 
 const NAME: &str = "ipfs-cluster-rs";
-const VERSION: &str = include_str!("../../../cluster-service/suite-version").trim_ascii();
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 const PROGRAMS: [&str; 3] = ["cluster-service", "cluster-ctl", "cluster-follow"];
 
 #[derive(clap::Args)]

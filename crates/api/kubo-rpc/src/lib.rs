@@ -72,7 +72,7 @@ use std::{sync::Arc, time::Duration};
 use upstream::Upstream;
 
 /// The `Server` header for intercepted calls. Scripts detect the proxy by matching `ipfs-cluster/ipfsproxy`.
-const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", env!("CARGO_PKG_VERSION"));
+const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", cluster_core::go_cluster_version!());
 
 /// Settings of the proxy (reference/configuration.md#apiipfsproxy).
 #[derive(Debug, Clone)]

@@ -58,7 +58,7 @@ pub(crate) fn document(modules: Vec<Module>) -> Value {
         "openapi": "3.1.0",
         "info": {
             "title": "IPFS Cluster REST API",
-            "version": env!("CARGO_PKG_VERSION"),
+            "version": cluster_core::go_cluster_version!(),
             "description": DESCRIPTION,
             "license": { "name": "MIT OR Apache-2.0" },
         },

@@ -86,7 +86,7 @@ pub(super) fn peer(
     PeerConfig {
         id: prepared.identity.id(),
         peername: cluster.peername.clone(),
-        version: env!("CARGO_PKG_VERSION"),
+        version: cluster_core::go_cluster_version!(),
         follower: cluster.follower_mode,
         storage_limit: prepared.config.follower_limit(),
         replication: cluster.replication(),

@@ -12,7 +12,7 @@ use cluster_core::{
         counters::{Counter, Counters},
         holder_sets::HolderSet,
     },
-    planner::{ Progress, Situation},
+    planner::{Progress, Situation},
     ports::{
         cluster_api::ApiError,
         repair_api::{ContentHealth, PeerContent, Problem},
