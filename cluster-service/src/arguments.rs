@@ -335,7 +335,8 @@ impl InitArguments {
             source_url,
         } = self;
         let format = format.unwrap_or_else(|| default_format.to_owned());
-        let (random_ports, disks) = (randomports, disks.into_iter().flat_map(|list| list.0).collect());
+        let random_ports = randomports;
+        let disks = disks.into_iter().flat_map(|list| list.0).collect();
         Command::Init(Box::new(InitOptions {
             base,
             consensus,

@@ -58,7 +58,8 @@ pub(super) async fn history(session: &mut Session, command: Option<HistoryComman
 const NAMED: usize = 5;
 
 fn kept(history: &History) -> String {
-    let (blocks, bytes) = (amount(history.blocks, ("block", "blocks")), BinaryBytes(history.block_bytes));
+    let blocks = amount(history.blocks, ("block", "blocks"));
+    let bytes = BinaryBytes(history.block_bytes);
     format!("{blocks} ({bytes}) and {}", amount(history.tombstones, ("tombstone", "tombstones")))
 }
 

@@ -233,8 +233,9 @@ impl Text for Tenant {
 
 impl Text for DayUsage {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (Self { tenant, day, pins, .. }, size, all) =
-            (self, si_size(self.bytes), si_size(self.bytes_with_copies));
+        let Self { tenant, day, pins, .. } = self;
+        let size = si_size(self.bytes);
+        let all = si_size(self.bytes_with_copies);
         writeln!(out, "{tenant} | {day} | Pins: {pins} | Size: {size} | With copies: {all}")
     }
 

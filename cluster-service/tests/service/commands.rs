@@ -80,7 +80,8 @@ fn a_second_init_needs_a_confirmation_and_keeps_the_identity() {
     let (_parent, base) = new_base();
     run(&base, &["init"], &[], "");
     let read = |name: &str| fs::read_to_string(base.join(name)).unwrap();
-    let (config, identity) = (read("service.toml"), read("identity.json"));
+    let config = read("service.toml");
+    let identity = read("identity.json");
 
     let no = run(&base, &["init"], &[], "n\n");
     assert!(no.status.success());

@@ -104,7 +104,8 @@ impl Delivery {
     }
 
     fn add_receiver(&mut self, peer: PeerId, missed: Vec<UploadMessage>) {
-        let ((window, messages), call) = (Window::open(), self.roster.calls(peer));
+        let (window, messages) = Window::open();
+        let call = self.roster.calls(peer);
         self.calls
             .spawn(peer, async move { call.upload(stream::iter(missed).chain(messages).boxed()).await });
         self.receivers.push(Receiver { peer, window, waited: Duration::ZERO, has_message: false });
@@ -189,8 +190,10 @@ impl Delivery {
     /// When fewer peers than needed have all blocks.
     pub(crate) async fn finish(mut self, is_sparse: bool) -> Result<Delivered, ApiError> {
         let everywhere = self.destinations.everywhere;
-        let (mut storing, mut complete, mut failed, mut deadline) =
-            (Vec::new(), Vec::new(), Vec::new(), None);
+        let mut storing = Vec::new();
+        let mut complete = Vec::new();
+        let mut failed = Vec::new();
+        let mut deadline = None;
         while deadline.is_none_or(|deadline| {
             Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.state(peer).is_stalled())
         }) {

@@ -132,7 +132,8 @@ impl Peer {
         // From the first ping on, so that nobody takes this peer for an older release.
         deps.informers.report(|report| {
             report.release = cluster_core::release::Release::CURRENT;
-            (report.is_behind, report.follower) = (true, config.follower);
+            report.is_behind = true;
+            report.follower = config.follower;
             report.has_trust_list = deps.trust.has_list();
             report.process = process;
             report.share = config.storage_limit.map(|_| 0);

@@ -300,7 +300,8 @@ impl Roster {
 
     /// Returns the running peers whose copies count once the departing ones are gone.
     pub(crate) fn staying(&self) -> Vec<PeerId> {
-        let (mut peers, departing) = (self.running(), self.departing());
+        let mut peers = self.running();
+        let departing = self.departing();
         peers.retain(|peer| !departing.contains(peer) && self.may_confirm(peer));
         peers
     }
@@ -384,7 +385,8 @@ impl Roster {
 
     /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
     pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
-        let (rows, met) = (self.rows(), self.network.known_peers().into_iter().map(|peer| peer.id));
+        let rows = self.rows();
+        let met = self.network.known_peers().into_iter().map(|peer| peer.id);
         let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
         all.filter(|peer| self.is_writer(peer)).collect()
     }

@@ -20,7 +20,8 @@ pub(crate) fn run() -> Result<()> {
 fn build() -> Result<PathBuf> {
     let releases = cargo::target()?.join("releases");
     let folder = releases.join(COMMIT);
-    let (source, archive) = (folder.join("source"), folder.join("source.tar"));
+    let source = folder.join("source");
+    let archive = folder.join("source.tar");
     if PROGRAMS.iter().all(|program| folder.join(program).exists()) {
         return Ok(folder);
     }

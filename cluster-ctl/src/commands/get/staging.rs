@@ -75,7 +75,8 @@ impl<'a> Staging<'a> {
     /// Takes over a folder in `parent` or makes one, and removes those that nobody will resume.
     fn begin(&self, parent: &Path) -> io::Result<Folder> {
         // Some file systems give the user's files another owner. A new folder shows which.
-        let (new, mut resumed) = (Folder::make(parent, &self.same_download)?, None);
+        let new = Folder::make(parent, &self.same_download)?;
+        let mut resumed = None;
         let owner = platform::owner_of(&new.path.metadata()?);
         for found in fs::read_dir(parent).into_iter().flatten().flatten() {
             let name = found.file_name().to_string_lossy().into_owned();

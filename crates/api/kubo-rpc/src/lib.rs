@@ -243,7 +243,8 @@ async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
         return reply;
     }
     origins::remove_signs_of_browser(&mut head);
-    let (method, mut reply) = (head.method.clone(), Box::pin(dispatch(&proxy, head, body)).await);
+    let method = head.method.clone();
+    let mut reply = Box::pin(dispatch(&proxy, head, body)).await;
     proxy.origins.cors.decorate(&method, Some(&origin), reply.headers_mut());
     reply
 }

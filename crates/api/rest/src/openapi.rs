@@ -45,8 +45,8 @@ pub(crate) fn document(modules: Vec<Module>) -> Value {
     let mut paths = json!({});
     for Module { tag, routes, .. } in modules {
         for route in routes {
-            let (path, method) =
-                (route.endpoint.path.replace("{*", "{"), route.endpoint.method.as_str().to_lowercase());
+            let path = route.endpoint.path.replace("{*", "{");
+            let method = route.endpoint.method.as_str().to_lowercase();
             paths[path][method] = route.describe(tag, &mut types);
         }
     }

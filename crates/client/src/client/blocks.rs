@@ -122,7 +122,8 @@ impl Client {
         let call = Call::new(Method::GET, "/blocks")
             .query([("cids", &*list)].into_iter().chain(root.map(|root| ("root", root))));
         let Answer { host, request, body, .. } = self.send(call).await?;
-        let (mut rest, mut blocks) = (read_whole(body, &host, &request).await?, Vec::new());
+        let mut rest = read_whole(body, &host, &request).await?;
+        let mut blocks = Vec::new();
         while let Ok(length) = rest.try_get_u32()
             && length as usize <= rest.len()
             && blocks.len() < cids.len()

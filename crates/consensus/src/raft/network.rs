@@ -94,7 +94,8 @@ impl Client {
         };
 
         let mut digest = Digest::default();
-        let (mut chunks, mut sent) = (0, 0);
+        let mut chunks = 0;
+        let mut sent = 0;
         loop {
             let read = cluster_runtime::blocking(move || {
                 let group = next_group(&mut source);

@@ -44,7 +44,8 @@ pub struct SecretService {
 impl SecretService {
     /// Runs the job.
     pub async fn run(self: Arc<Self>) {
-        let (mut new_rows, failures) = (self.roster.new_rows.subscribe(), JobFailures::default());
+        let mut new_rows = self.roster.new_rows.subscribe();
+        let failures = JobFailures::default();
         loop {
             let reconciled = round(Box::pin(self.reconcile())).await;
             let is_done = reconciled.is_ok()
@@ -89,7 +90,8 @@ impl SecretService {
     }
 
     async fn fetch(&self, secret: Fingerprint) -> Result<(), ApiError> {
-        let (roster, query) = (&self.roster, PeerQuery::Secret(secret));
+        let roster = &self.roster;
+        let query = PeerQuery::Secret(secret);
         let mut writers = roster.reachable();
         writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && !roster.is_go_peer(peer));
         writers.sort_by_cached_key(|_| cluster_runtime::random());
@@ -246,7 +248,8 @@ impl SecretService {
 impl SecretApi for SecretService {
     fn status(&self) -> Answer<'_, SecretStatus> {
         Box::pin(async move {
-            let (roster, keyring) = (&self.roster, self.keyring("describe the secret")?);
+            let roster = &self.roster;
+            let keyring = self.keyring("describe the secret")?;
             let rotation = keyring.rotation();
             let fingerprint =
                 rotation.as_ref().map_or_else(|| keyring.current().fingerprint(), |rotation| rotation.secret);

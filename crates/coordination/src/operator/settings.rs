@@ -26,7 +26,8 @@ impl SettingsService {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let (roster, shared) = (&self.roster, *self.roster.settings.borrow());
+        let roster = &self.roster;
+        let shared = *self.roster.settings.borrow();
         if shared == ClusterSettings::default() {
             return Vec::new();
         }
@@ -57,8 +58,8 @@ impl SettingsService {
 
 impl SettingsApi for SettingsService {
     fn get(&self) -> SettingsReport {
-        let (shared, (replication, grace_period)) =
-            (*self.roster.settings.borrow(), self.roster.own_settings);
+        let shared = *self.roster.settings.borrow();
+        let (replication, grace_period) = self.roster.own_settings;
         let own = ClusterSettings { replication: Some(replication), grace_period: Some(grace_period) };
         SettingsReport { shared, own, warnings: self.warnings() }
     }

@@ -35,7 +35,8 @@ impl TakedownApi for TakedownService {
                     cause: "it is empty, and part of much other content".to_owned(),
                 });
             }
-            let (key, name) = (double_hash(&cid), by.name.as_deref().unwrap_or_default().to_owned());
+            let key = double_hash(&cid);
+            let name = by.name.as_deref().unwrap_or_default().to_owned();
             let row =
                 reason.clone().map(|reason| Takedown { cid: cid.to_string(), reason, by: name, time: now() });
             let writes = |known: &Rows| match &row {
@@ -67,7 +68,8 @@ impl TakedownApi for TakedownService {
 
 impl TakedownService {
     async fn who_may_still_serve(&self) -> Vec<String> {
-        let (roster, running) = (&self.roster, self.roster.running());
+        let roster = &self.roster;
+        let running = self.roster.running();
         // A peer that has just been cut off still counts as heard, so each must confirm.
         let asked = roster
             .known_writers([])
@@ -81,7 +83,8 @@ impl TakedownService {
             futures_util::future::join_all(asked.map(unconfirmed)).await.into_iter().flatten(),
         );
         let warning = |peer| {
-            let (ping, name) = (roster.last_ping(&peer), roster.name_of(&peer));
+            let ping = roster.last_ping(&peer);
+            let name = roster.name_of(&peer);
             Some(match ping.report {
                 _ if !running.contains(&peer) || silent.contains(&peer) => {
                     format!("{name} does not respond, and stops serving it only once it is back in touch")

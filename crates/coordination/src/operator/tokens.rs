@@ -110,7 +110,8 @@ impl TokenApi for TokenService {
             let mut token = Zeroizing::new(TOKEN_PREFIX.to_owned());
             Alphanumeric.append_string(&mut rand::rng(), &mut token, LENGTH);
             let expires = lifetime.map(|lifetime| now().plus(lifetime));
-            let (key, TokenName { tenant, name }) = (row_key(&name), name);
+            let key = row_key(&name);
+            let TokenName { tenant, name } = name;
             let grant = Grant {
                 hash: access::hash(token.as_bytes()),
                 scopes,
@@ -143,7 +144,8 @@ impl TokenApi for TokenService {
 
     fn list(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>> {
         Box::pin(async move {
-            let (roster, rows) = (&self.tables.roster, self.tables.roster.rows());
+            let roster = &self.tables.roster;
+            let rows = self.tables.roster.rows();
             let ask = async |peer| {
                 timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer)))
                     .await

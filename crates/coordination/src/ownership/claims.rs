@@ -63,7 +63,8 @@ impl ClaimService {
         precondition: Precondition,
     ) -> Result<Pin, ApiError> {
         claim.pin.created = claim.pin.created.or_else(|| self.pin_service.arrivals.next());
-        let (key, request) = (claim.pin.key(), Some(claim.request));
+        let key = claim.pin.key();
+        let request = Some(claim.request);
         self.apply(key, Action::Put { claim: claim.into(), request, admission }, precondition).await
     }
 

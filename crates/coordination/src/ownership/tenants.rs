@@ -51,7 +51,8 @@ fn existing(rows: &Rows, owner: &Owner) -> Result<Tenant, ApiError> {
 
 /// Two peers that are apart can give one name to two tenants. It then stands for the older one.
 fn resolve(rows: &Rows, name: &TenantName) -> Option<(Owner, Tenant)> {
-    let (numbered, plain) = (format!("{name}@@"), name.with_number(0));
+    let numbered = format!("{name}@@");
+    let plain = name.with_number(0);
     let all = rows
         .starting_with::<Tenants>(&numbered)
         .chain(rows.get::<Tenants>(&plain).map(|tenant| (plain, tenant)));
@@ -74,10 +75,12 @@ pub(crate) fn label(rows: &Rows, owner: &Owner) -> String {
 
 impl TenantService {
     async fn accounts_of(&self, tenants: Vec<(Owner, Tenant)>) -> Result<Vec<Account>, ApiError> {
-        let (rows, peers) = (self.roster.rows(), self.roster.own_members().len());
+        let rows = self.roster.rows();
+        let peers = self.roster.own_members().len();
         let accounts = self.pinset.view(move |view| {
             let account = |(owner, tenant)| {
-                let (usage, name) = (usage::now(view, &owner, peers)?, label(&rows, &owner));
+                let usage = usage::now(view, &owner, peers)?;
+                let name = label(&rows, &owner);
                 Ok(Account { owner, name, tenant, usage })
             };
             tenants.into_iter().map(account).collect()
@@ -97,7 +100,8 @@ impl TenantApi for TenantService {
         if let Some(limit) = tenant.max_requests.filter(|limit| !self.limits.take(owner, *limit, counts)) {
             return Err(ApiError::TooManyRequests { limit });
         }
-        let (pinset, status) = (self.pinset.clone(), self.claims.status.clone());
+        let pinset = self.pinset.clone();
+        let status = self.claims.status.clone();
         let own =
             TenantPins { owner: owner.clone(), tenant, pinset, status, sharding: self.sharding.clone() };
         Ok(TenantView { claims: self.claims.clone(), own }.of(whole))
@@ -217,17 +221,20 @@ impl TenantApi for TenantService {
         first: Day,
         last: Day,
     ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>> {
-        let (rows, store, peers) =
-            (self.roster.rows(), self.pinset.store.clone(), self.roster.own_members().len());
+        let rows = self.roster.rows();
+        let store = self.pinset.store.clone();
+        let peers = self.roster.own_members().len();
         let mut tenants = by_name(&rows);
         tenants.retain(|(owner, _)| only.as_ref().is_none_or(|only| only == owner));
         if let Some(owner) = only.filter(|_| tenants.is_empty()) {
             return Box::pin(futures_util::stream::iter([Err(no_such_tenant(owner))]));
         }
-        let (mut tenants, today) = (tenants.into_iter(), Day::of(now()));
+        let mut tenants = tenants.into_iter();
+        let today = Day::of(now());
         pages::stream(move || {
             let Some((name, tenant)) = tenants.next() else { return Ok(None) };
-            let (view, last) = (store.snapshot()?, last.min(tenant.removed.map_or(today, Day::of)));
+            let view = store.snapshot()?;
+            let last = last.min(tenant.removed.map_or(today, Day::of));
             let current = usage::now(&*view, &name, peers)?;
             let days = usage::by_day(&*view, &name, first.max(Day::of(tenant.created)), last)?.into_iter();
             let name = label(&rows, &name);

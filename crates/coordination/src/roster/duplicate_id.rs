@@ -56,7 +56,8 @@ impl DuplicateIdDetector {
 
     /// Notes the process of `peer`. Returns the duplicates that this peer has seen itself.
     pub(crate) fn on_hello(&self, peer: PeerId, process: u64) -> Vec<String> {
-        let (mut processes, seen) = (self.processes.lock(), (process, Instant::now()));
+        let mut processes = self.processes.lock();
+        let seen = (process, Instant::now());
         processes.retain(|_, [(_, last), _]| self.is_recent(*last));
         let [last, before] = processes.entry(peer).or_insert([seen; 2]);
         if last.0 != process {

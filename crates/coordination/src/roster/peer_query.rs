@@ -187,7 +187,8 @@ impl UploadQuery {
         roster: &Roster,
         peer: PeerId,
     ) -> Result<T, CallError> {
-        let (query, calls) = (PeerQuery::Upload(self.clone()), roster.calls(peer));
+        let query = PeerQuery::Upload(self.clone());
+        let calls = roster.calls(peer);
         let stalled = async {
             sleep(CHECK_EVERY).await;
             while !roster.state(&peer).is_stalled() {

@@ -72,7 +72,8 @@ impl Sharding {
     }
 
     async fn claimed_parts(&self, record: &Record) -> Result<Claimed, ApiError> {
-        let (own, factors) = (record.clone(), record.options.replication);
+        let own = record.clone();
+        let factors = record.options.replication;
         let entry = move |claim: &Claim| {
             Part::of(claim).map(|part| (part.cid, (part, claim.pin.options.replication == factors)))
         };

@@ -85,14 +85,16 @@ impl ShardedUpload {
             ..Record::new(random(), sharding.roster.local, options, sharding.roster.dating_time())
         };
         let _in_request = InRequest::new(&sharding, record.id);
-        let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
+        let builder = Builder::new(sharding, record, rooms);
+        let (sample, open, interior) = Default::default();
         let upload = Self { builder, cutter, sample, open, interior, _in_request };
         upload.builder.sharding.create(&upload.builder.record).await.map(|()| upload)
     }
 
     /// Returns the peers that may get shards, for the lines of the response.
     pub(crate) fn candidates(&self) -> Destinations {
-        let (allocations, (receivers, spares)) = (self.builder.sharding.usable_peers(), Default::default());
+        let allocations = self.builder.sharding.usable_peers();
+        let (receivers, spares) = Default::default();
         Destinations { receivers, allocations, everywhere: false, wanted: 0, spares }
     }
 
@@ -124,7 +126,8 @@ impl ShardedUpload {
                 }
             }
             (Cut::End(list), open) => {
-                let (open, sample) = (open.take(), std::mem::take(&mut self.sample));
+                let open = open.take();
+                let sample = std::mem::take(&mut self.sample);
                 let open = match open {
                     Some(open) => open,
                     None => self.begin_shard(list.bytes()..=list.bytes(), sample).await?,
@@ -342,7 +345,8 @@ impl ShardedUpload {
 
     /// Lists the other uploads that are not complete. One of them may be the attempt that this one repeats.
     async fn unfinished(&self) -> Result<Vec<(Record, Vec<Part>)>, ApiError> {
-        let (Builder { sharding, record: own, .. }, mut found) = (&self.builder, Vec::new());
+        let Builder { sharding, record: own, .. } = &self.builder;
+        let mut found = Vec::new();
         for (record, _) in sharding.pinset.view(read::backlog).await? {
             if matches!(record.state, State::Uploading | State::Interrupted) && record.id != own.id {
                 let parts = sharding.parts(&record).await?;

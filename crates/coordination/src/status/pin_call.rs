@@ -47,7 +47,8 @@ impl PinCall {
             Self::Status | Self::ListedStatus => calls.status(key),
             Self::Recover => calls.recover(key),
         });
-        let (mut running, mut answers) = (stream::iter(running).buffered(CALLS_AT_ONCE), Vec::new());
+        let mut running = stream::iter(running).buffered(CALLS_AT_ONCE);
+        let mut answers = Vec::new();
         while let Some(answer) = running.next().await {
             // Do not wait for a peer that is down once for every pin.
             if let Err(CallError::Unreachable { .. } | CallError::Timeout { .. }) = answer {

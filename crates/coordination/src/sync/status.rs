@@ -264,7 +264,8 @@ impl SyncStatus {
             return true;
         }
         let has_caught_up = self.catch_up(Changes::All).await.is_ok();
-        let (touch, now) = (self.state.touch.lock(), steady_now());
+        let touch = self.state.touch.lock();
+        let now = steady_now();
         // A Go peer cannot be asked, and varies its interval by 30 %.
         let come = touch.come_within(now, self.config.announce_interval.mul_f32(1.3));
         has_caught_up

@@ -120,7 +120,8 @@ impl Tables {
         self.consensus.change_tables(rows.into()).await?;
         drop(writing);
         self.reload().await?;
-        let (roster, mut told) = (&self.roster, self.roster.present());
+        let roster = &self.roster;
+        let mut told = self.roster.present();
         // Volunteers learn of it from the next ping.
         told.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && !roster.is_volunteer(peer));
         Ok(self.exchange_with(Vec::from_iter(told)).await)
@@ -136,7 +137,8 @@ impl Tables {
         {
             self.roster.require(needed).await?;
         }
-        let (local, now) = (self.roster.local, now());
+        let local = self.roster.local;
+        let now = now();
         self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?)).await
     }
 
@@ -152,8 +154,8 @@ impl Tables {
             loop {
                 round(async {
                     self.informers.report(|report| {
-                        (report.ipfs_down, report.ipfs_stalled) =
-                            (self.watch.is_down(), self.watch.is_stalled());
+                        report.ipfs_down = self.watch.is_down();
+                        report.ipfs_stalled = self.watch.is_stalled();
                         let is_failing = self.tracker.is_failing();
                         // That makes the planner look for pins to move.
                         report.misfits += u64::from(is_failing && !report.store_failing);
@@ -178,8 +180,8 @@ impl Tables {
         let before = *self.state.summary.lock();
         let read = self.pinset.read(move |store| {
             let view = store.snapshot()?;
-            let (open, guarded) =
-                (stored::summary(&*view, Audience::Open)?, stored::summary(&*view, Audience::Guarded)?);
+            let open = stored::summary(&*view, Audience::Open)?;
+            let guarded = stored::summary(&*view, Audience::Guarded)?;
             if before.is_some_and(|before| (before.open, before.guarded) == (open, guarded)) {
                 return Ok(None);
             }
@@ -193,7 +195,8 @@ impl Tables {
             report.open = summary.open;
             report.guarded = summary.guarded;
         });
-        let (old, stored_trust) = (self.roster.rows(), rows.about_trust());
+        let old = self.roster.rows();
+        let stored_trust = rows.about_trust();
         self.roster.set_rows(rows);
         self.state.reloaded.notify_one();
         *self.state.summary.lock() = Some(summary);

@@ -108,7 +108,8 @@ impl Offers {
         asked: Asked,
     ) -> Result<Vec<bool>, ApiError> {
         roster.check_may_write()?;
-        let (may_hold, mut holders) = (roster.may_hold(), roster.running());
+        let may_hold = roster.may_hold();
+        let mut holders = roster.running();
         holders.retain(may_hold);
 
         if holders.iter().any(|peer| roster.is_writer(peer) && roster.is_foreign(peer)) {

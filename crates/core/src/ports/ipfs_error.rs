@@ -195,7 +195,8 @@ fn advice_on_unclaimed(bytes: u64) -> String {
 impl IpfsError {
     /// Converts an RPC error of the daemon, which reports a full disk only in its `message`.
     pub fn from_daemon(path: String, status: u16, message: String) -> Self {
-        let (is_full, error) = (says_no_room(&message), Self::Api { path, status, message });
+        let is_full = says_no_room(&message);
+        let error = Self::Api { path, status, message };
         if is_full { Self::DiskFull { cause: error.to_string() } } else { error }
     }
 

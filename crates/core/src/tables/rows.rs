@@ -186,7 +186,8 @@ impl Rows {
 
     /// Decodes rows; `None` if they are malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut from, mut rows) = (RowReader::new(bytes, VERSION)?, BTreeMap::new());
+        let mut from = RowReader::new(bytes, VERSION)?;
+        let mut rows = BTreeMap::new();
         while !from.is_empty() {
             rows.insert(std::str::from_utf8(from.bytes()?).ok()?.to_owned(), read_version(&mut from)?);
         }
@@ -200,7 +201,8 @@ pub(super) fn live<T: Table>(version: &Version) -> Option<T::Row> {
 
 /// Returns what replaces `ours` when it meets `theirs`; `None` if it stays, or the table is unknown.
 pub(super) fn merged(name: &str, ours: Option<&Version>, theirs: &Version) -> Option<Version> {
-    let (spec, mut merged) = (Spec::of(name)?, ours.unwrap_or(theirs).clone());
+    let spec = Spec::of(name)?;
+    let mut merged = ours.unwrap_or(theirs).clone();
     (spec.merge)(&mut merged, theirs.clone());
     (Some(&merged) != ours).then_some(merged)
 }

@@ -91,7 +91,8 @@ pub(super) struct Indexed {
 
 impl Indexed {
     pub(super) fn of(name: &str, version: &Version) -> Option<Self> {
-        let (spec, [first, second, ..]) = (Spec::of(name)?, hash(name.as_bytes()).to_be_bytes());
+        let spec = Spec::of(name)?;
+        let [first, second, ..] = hash(name.as_bytes()).to_be_bytes();
         let bucket = [spec.audience as u8, first, second];
         let mut keys = vec![[&[BY_BUCKET], &bucket[..], name.as_bytes()].concat()];
         if version.val.is_empty() && spec.tombstones == Tombstones::Dropped {
@@ -288,7 +289,8 @@ pub(super) fn drop_tombstones(staged: &mut Staged, spec: &Spec, floor: &Floor) -
 /// # Errors
 /// When the store fails.
 pub fn due_floors(view: &dyn Snapshot, limit: UnixMillis, peers: &[PeerId]) -> Result<Floors, StoreError> {
-    let (mut due, mut floors) = (Floors::new(), floors(view)?);
+    let mut due = Floors::new();
+    let mut floors = floors(view)?;
     for spec in dropping() {
         let prefix = tombstones_of(spec);
         let oldest = view.prefix(Tree::TableIndex, &prefix, DROPPED_AT_ONCE)?;
@@ -315,7 +317,8 @@ pub fn stamp(
     author: PeerId,
     now: UnixMillis,
 ) -> Result<Rows, StoreError> {
-    let (floors, mut rows) = (floors(view)?, Rows::default());
+    let floors = floors(view)?;
+    let mut rows = Rows::default();
     for Write { name, value } in writes {
         let mut latest = version(view, &name)?.map_or(0, |version| version.marker.0);
         if let Some(spec) = Spec::of(&name) {
@@ -387,8 +390,8 @@ fn rows_of(view: &dyn Snapshot, tables: impl Iterator<Item = &'static Spec>) -> 
 }
 
 pub(super) fn rows_in(view: &dyn Snapshot, bucket: &[u8]) -> Result<Rows, StoreError> {
-    let (mut cursor, mut rows) =
-        (Cursor::prefix(Tree::TableIndex, &[&[BY_BUCKET], bucket].concat()), Rows::default());
+    let mut cursor = Cursor::prefix(Tree::TableIndex, &[&[BY_BUCKET], bucket].concat());
+    let mut rows = Rows::default();
     while !cursor.is_done() {
         for (key, _) in cursor.next_page_of(view, MAX_PAGE)? {
             let name = String::from_utf8_lossy(key.get(1 + DEPTH..).unwrap_or_default());

@@ -99,7 +99,8 @@ impl Report {
         }
         let routes =
             if self.running { follow_routes(config, own, &mut known).await } else { BTreeMap::new() };
-        let (mut ours, mut silent) = (shared(config), 0);
+        let mut ours = shared(config);
+        let mut silent = 0;
         let name = |peer: PeerId| match routes.get(&peer) {
             Some((name, _)) if !name.is_empty() => format!("{name:?} ({peer})"),
             _ => peer.to_string(),
@@ -202,7 +203,8 @@ impl Report {
                 "stop the copy, and give it a new identity (`init` in a new folder)",
             );
         }
-        let (min, peers) = (ours.replication.0, self.peers_reached + silent + 1);
+        let min = ours.replication.0;
+        let peers = self.peers_reached + silent + 1;
         if !ours.follower && usize::try_from(min).is_ok_and(|min| min > peers) {
             self.found(
                 "factors",

@@ -161,7 +161,8 @@ impl BlockStore {
     }
 
     pub(crate) fn get_many(&self, cids: &[LongCid], bytes: usize) -> Result<Vec<Bytes>> {
-        let (mut blocks, mut read) = (Vec::new(), 0);
+        let mut blocks = Vec::new();
+        let mut read = 0;
         for cid in cids {
             let Some(block) = self.get(cid)? else { break };
             read += block.len();

@@ -21,7 +21,6 @@ use cluster_core::{
         rpc::{CallError, Confirmation, Holdings},
         swarm::{ConnectError, KnownPeer, Traffic},
     },
-    tables::Rows,
 };
 use cluster_runtime::TrackerPort;
 use cluster_unixfs::LongCid;
@@ -64,7 +63,8 @@ pub struct Receiver {
 
 impl Receiver {
     async fn take(&self, mut messages: BoxStream<'static, UploadMessage>) -> Result<(), String> {
-        let (behaviour, mut roots) = (*self.behaviour.lock().unwrap(), UploadRoots::default());
+        let behaviour = *self.behaviour.lock().unwrap();
+        let mut roots = UploadRoots::default();
         for taken in 0.. {
             match behaviour {
                 Behaviour::HangsAfter(count) if count == taken => std::future::pending().await,

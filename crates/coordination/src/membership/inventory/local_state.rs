@@ -92,7 +92,8 @@ impl LocalStates {
     ///
     /// Ask before syncing pins and rows: then a root or an upload is either listed here, or its claim is among the changes.
     pub(crate) async fn of_writers(sync_status: &SyncStatus) -> Self {
-        let (roster, mut writers) = (&*sync_status.roster, sync_status.writers().await);
+        let roster = &*sync_status.roster;
+        let mut writers = sync_status.writers().await;
         writers.retain(|peer, _| !roster.is_foreign(peer));
         writers.insert(roster.local, true);
         let ask = |(peer, is_present)| async move {
@@ -161,7 +162,9 @@ impl Inventory {
         let uploading = [self.reservations.uploading(), self.files.changing().await?].concat();
         // A failure to list them must not hide the rest.
         let has_new_uploads = self.has_new_uploads().await.unwrap_or(true);
-        let (rows, roots, mut fresh_roots) = (self.roster.rows(), self.files.roots().await?, Vec::new());
+        let rows = self.roster.rows();
+        let roots = self.files.roots().await?;
+        let mut fresh_roots = Vec::new();
         let has_roots = !roots.is_empty();
         for (root, is_settled) in roots {
             let tenant = root.tenant().and_then(|owner| rows.get::<Tenants>(&owner));
@@ -172,7 +175,9 @@ impl Inventory {
             }
         }
         let stored = self.pinset.read(|store| {
-            let (view, mut names, mut has_names) = (store.snapshot()?, naming::read::names_of(None), false);
+            let view = store.snapshot()?;
+            let mut names = naming::read::names_of(None);
+            let mut has_names = false;
             while !has_names && !names.is_done() {
                 has_names = !naming::read::next_names(&*view, &mut names, MAX_PAGE)?.is_empty();
             }

@@ -39,9 +39,12 @@ impl ClaimService {
         if let Some(cause) = claim.failure() {
             return Ok(Copies::Refused(cause.to_owned()));
         }
-        let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
+        let key = claim.pin.key();
+        let needed = claim.pin.options.replication.needed();
         let status = self.status.status(key, Scope::Cluster).await?;
-        let (mut pinned, mut working, mut cause) = (Vec::new(), 0, None);
+        let mut pinned = Vec::new();
+        let mut working = 0;
+        let mut cause = None;
         let counts = |peer| self.counts(peer, &status.pin.allocations, status.pin.is_everywhere());
         for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
             match holder.status {
@@ -115,7 +118,8 @@ impl ClaimService {
 
     /// Lists the holders of `cid` that can take its successor, of which they have most blocks.
     pub(crate) async fn holders_for_successor(&self, cid: &Cid) -> Result<Vec<PeerId>, ApiError> {
-        let (pin, usable) = (self.pinset.pin_of(PinKey::from_cid(cid)).await?, self.candidates());
+        let pin = self.pinset.pin_of(PinKey::from_cid(cid)).await?;
+        let usable = self.candidates();
         Ok(pin
             .into_iter()
             .flat_map(|(pin, _)| pin.allocations)

@@ -51,10 +51,10 @@ impl ClaimService {
         let Pin { options, depth, .. } =
             own.or(owner.is_operator().then(|| Pin::new(pin.cid))).ok_or(ApiError::NotPinned)?;
         let name = if pin.options.name.is_empty() { options.name.clone() } else { pin.options.name };
-        let (expire_at, replication) =
-            (pin.options.expire_at.or(options.expire_at), self.factors(&owner, options.replication));
-        (pin.options, pin.depth) =
-            (PinOptions { name, expire_at, replication, pin_update: Some(from.cid()), ..options }, depth);
+        let expire_at = pin.options.expire_at.or(options.expire_at);
+        let replication = self.factors(&owner, options.replication);
+        pin.options = PinOptions { name, expire_at, replication, pin_update: Some(from.cid()), ..options };
+        pin.depth = depth;
         Ok(OperationKind::Pin(pin.into()))
     }
 
@@ -116,7 +116,8 @@ impl ClaimService {
         self.pin_service.audit.record_pin(by, action, &pin);
         if is_plain_pin && !pin.allocations.is_empty() && (is_upload || pin.is_claimed || by.tenant.is_some())
         {
-            let (receivers, needed) = (&details.receivers, pin.options.replication.needed());
+            let receivers = &details.receivers;
+            let needed = pin.options.replication.needed();
             let living = if receivers.is_empty() { &self.roster.running() } else { receivers };
             if pin.allocations.iter().filter(|peer| living.contains(peer)).count() < needed {
                 Box::pin(self.ensure_holders(pin.cid, needed, receivers)).await?;
@@ -170,7 +171,8 @@ impl ClaimService {
     }
 
     async fn submit_unless_weaker(&self, by: &Caller, operation: Operation, details: &Details) -> Outcome {
-        let (mut rechecks, defaults) = (0, self.factors(&by.owner(), Default::default()));
+        let mut rechecks = 0;
+        let defaults = self.factors(&by.owner(), Default::default());
         loop {
             // With Raft, this peer may not have applied the pin that the operation would replace.
             if self.roster.is_raft {

@@ -111,7 +111,8 @@ async fn require_empty(
     told: Option<&[PeerId]>,
 ) -> Result<(), ApiError> {
     let SyncStatus { roster, pinset, tables, .. } = sync_status;
-    let (states, id) = (LocalStates::of_writers(sync_status).await, owner.as_str());
+    let states = LocalStates::of_writers(sync_status).await;
+    let id = owner.as_str();
     let is_synced = tables.sync_rows().await.is_ok();
     let on_a_peer = |what: &str, has: &dyn Fn(&LocalState) -> bool| {
         let (peer, _) = states.answered.iter().find(|(_, state)| has(state))?;

@@ -181,7 +181,8 @@ impl RepairService {
         answers: &Answers,
         sharded: &ShardedRoots,
     ) -> PeerContent {
-        let (answer, rows) = (answers.get(&peer), self.roster.rows());
+        let answer = answers.get(&peer);
+        let rows = self.roster.rows();
         PeerContent {
             peer,
             peername: self.roster.last_ping(&peer).peername,

@@ -49,8 +49,8 @@ impl SyncStatus {
         loop {
             // A writer stays in the list when its ping expires on a silent connection.
             let connected = roster.connections().into_iter().filter(|peer| roster.is_rust_peer(peer));
-            let (mut peers, is_listed) =
-                (BTreeSet::from_iter(connected.chain(roster.running())), roster.listed());
+            let mut peers = BTreeSet::from_iter(connected.chain(roster.running()));
+            let is_listed = roster.listed();
             peers.retain(|peer| *peer != roster.local && is_listed(peer) && roster.is_writer(peer));
             self.network.keep_connected(Vec::from_iter(peers));
             sleep(DELAY).await;
@@ -86,7 +86,8 @@ impl SyncStatus {
     }
 
     async fn look(&self, arrival: &mut Arrival) {
-        let (writers, touch) = (self.observe().await, &self.state.touch);
+        let writers = self.observe().await;
+        let touch = &self.state.touch;
         let (mut come, is_behind) = {
             let touch = touch.lock();
             (touch.to_reach(steady_now()), touch.is_behind(steady_now()))

@@ -86,7 +86,9 @@ impl Tables {
 
     async fn take_and_give(&self, peer: PeerId, scope: Scope) -> Result<Exchanged, CallError> {
         let takes_guarded = !self.roster.is_follower;
-        let (mut comparison, mut answer, mut restarts) = (Comparison::new(scope, takes_guarded), None, 0);
+        let mut comparison = Comparison::new(scope, takes_guarded);
+        let mut answer = None;
+        let mut restarts = 0;
         loop {
             let step = self.pinset.read(move |store| {
                 let question = comparison.step(&*store.snapshot()?, answer)?;
@@ -97,7 +99,8 @@ impl Tables {
             answer = match question {
                 Some(question) => Some(self.ask(peer, &question).await?),
                 None if comparison.is_torn && restarts < RESTARTS => {
-                    (comparison, restarts) = (Comparison::new(scope, takes_guarded), restarts + 1);
+                    comparison = Comparison::new(scope, takes_guarded);
+                    restarts += 1;
                     None
                 }
                 None => break,
@@ -135,7 +138,8 @@ impl Tables {
     }
 
     async fn ask(&self, peer: PeerId, question: &Question) -> Result<Answer, CallError> {
-        let (query, calls) = (BASE64.encode(&question.encode()), self.roster.calls(peer));
+        let query = BASE64.encode(&question.encode());
+        let calls = self.roster.calls(peer);
         let call = async {
             let query = match self.heads_for(&question.rows).await {
                 // Without the heads, the peer calls back twice for them, which takes two round trips.

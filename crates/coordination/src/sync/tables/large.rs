@@ -28,7 +28,8 @@ impl Tables {
 
     /// Waits until the running peers, except volunteers, have those of the stored `rows` that are for them, or are too slow.
     pub(crate) async fn spread(&self, rows: &Rows) {
-        let (roster, public) = (&self.roster, &rows.clone().open());
+        let roster = &self.roster;
+        let public = &rows.clone().open();
         let tell = |peer| async move {
             if roster.is_raft {
                 let scope = if public.is_empty() { Scope::WithPins } else { Scope::Public };

@@ -22,7 +22,8 @@ const BACKLOG_INTERVAL: Duration = Duration::from_secs(3);
 impl Tables {
     pub(super) async fn drop_tombstones(&self) {
         let interval = (self.tombstone_age / 2).max(DELAY);
-        let (mut has_told, mut has_backlog) = (false, false);
+        let mut has_told = false;
+        let mut has_backlog = false;
         loop {
             tokio::time::sleep(if has_backlog { interval.min(BACKLOG_INTERVAL) } else { interval }).await;
             // If this fails, the next round tries again.

@@ -72,11 +72,13 @@ impl<B: Backend> Writer<B> {
         };
         if let Some(own) = own {
             pin.allocations.truncate(usize::try_from(own.options.replication.max).unwrap_or(0));
-            (value, pin) = (own.encode(), Pin { allocations: pin.allocations, ..own });
+            value = own.encode();
+            pin = Pin { allocations: pin.allocations, ..own };
         }
         for rows in [rows, stored::after_staged(&self.staged, &operation.rows)?] {
             if !rows.is_empty() {
-                let ((mut mutation, backend), change) = (self.mutation(now), Change::from(rows));
+                let (mut mutation, backend) = self.mutation(now);
+                let change = Change::from(rows);
                 mutation.changes.extend(change.stage(mutation.staged)?);
                 backend.accept_rows(&mut mutation, &key, &change.rows)?;
             }
@@ -106,7 +108,8 @@ impl<B: Backend> Writer<B> {
 
         // The members of Raft must all decide alike, so its log has a time that is corrected already.
         let expiry_time = if author.is_some() { expiry_time(self.staged.committed(), now)? } else { now };
-        let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
+        let staged = &self.staged;
+        let not_before = self.after_tombstones.unwrap_or(0);
         decide(
             &WriterState {
                 staged,

@@ -113,7 +113,8 @@ pub(crate) async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> io::R
     }
     let body = within(STALL_LIMIT, read_body(stream, length)).await?;
     let wire = WireRequest::decode(&body[..]).map_err(|_| invalid("the request is not valid"))?;
-    let (mut rest, mut cids) = (wire.cids.as_slice(), Vec::new());
+    let mut rest = wire.cids.as_slice();
+    let mut cids = Vec::new();
     while !rest.is_empty() && cids.len() < MAX_CIDS {
         cids.push(read_cid(&mut rest)?);
     }
@@ -144,7 +145,8 @@ pub(crate) async fn read_reply(
     stream: &mut (impl AsyncRead + Unpin),
     request: &BlockRequest,
 ) -> io::Result<BlockReply> {
-    let (mut reply, mut bytes) = (BlockReply::default(), 0);
+    let mut reply = BlockReply::default();
+    let mut bytes = 0;
     loop {
         let answer = match read_number(stream).await? {
             KEEPALIVE => continue,

@@ -176,7 +176,8 @@ impl Requester {
 
     /// Each write becomes a frame, so small parts are joined and large ones split.
     async fn write(&mut self, parts: Vec<Bytes>) -> io::Result<()> {
-        let (mut joined, mut size) = (Vec::new(), self.next_frame_size(0));
+        let mut joined = Vec::new();
+        let mut size = self.next_frame_size(0);
         for mut part in parts {
             while joined.len() + part.len() >= size {
                 let piece = part.split_to(size - joined.len());

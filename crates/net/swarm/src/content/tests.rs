@@ -90,7 +90,8 @@ async fn a_withheld_block_looks_like_a_missing_one() {
 
 #[tokio::test(start_paused = true)]
 async fn a_capped_reply_outlasts_the_stall_limit_and_holds_up_no_person() {
-    let ((source, _), began) = (connect(BLOCK / 100), Instant::now());
+    let (source, _) = connect(BLOCK / 100);
+    let began = Instant::now();
     let seconds =
         async |priority| source.request(&request(priority)).await.map(|_| began.elapsed().as_secs());
     assert_eq!(tokio::join!(seconds(Priority::Repair), seconds(Priority::Interactive)), (Ok(100), Ok(0)));
@@ -98,7 +99,8 @@ async fn a_capped_reply_outlasts_the_stall_limit_and_holds_up_no_person() {
 
 #[tokio::test]
 async fn urgent_requests_leave_one_slot_to_the_others() {
-    let (scheduler, peer) = (Scheduler::default(), PeerId::random());
+    let scheduler = Scheduler::default();
+    let peer = PeerId::random();
     let all = |priority| {
         Vec::from_iter(std::iter::from_fn(|| {
             tokio::task::unconstrained(scheduler.admit(peer, Some(priority))).now_or_never()

@@ -11,7 +11,6 @@ use cluster_core::{
         ipfs_connector::{IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;

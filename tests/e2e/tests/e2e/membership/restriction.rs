@@ -124,7 +124,8 @@ fn a_published_secret_is_refused_by_raft_and_trusted_by_no_new_folder() {
     host.peer.stop().unwrap();
     script(host, "service state convert --force raft").fails_with("followers close");
 
-    let (identity, file) = (host.peer.base().join("identity.json"), host.path("before.age"));
+    let identity = host.peer.base().join("identity.json");
+    let file = host.path("before.age");
     let restore = format!("service state restore --force --identity {identity:?} {file:?}");
     script(&restored, &format!("export CLUSTER_SECRET={published}; {restore}")).ok();
     intruder.peer.join(&[restored.peer.swarm_address()]);
@@ -283,7 +284,8 @@ fn the_others_resync_from_a_restored_peer_with_a_new_identity() {
     let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
     let mut new = cluster.make(Node, &WATCHFUL).unwrap();
     let [lost, other] = &mut cluster.members[..] else { unreachable!() };
-    let (cid, file) = (add_reaches(lost, other), new.path("backup.age"));
+    let cid = add_reaches(lost, other);
+    let file = new.path("backup.age");
     new.peer.set_variable("CLUSTER_SECRET", &secret_in(&open(lost)));
     script(lost, &format!("ctl backup {file:?}")).ok();
     lost.peer.kill().and_then(|()| other.peer.stop()).unwrap();

@@ -34,8 +34,10 @@ impl Customer {
 
     /// Pins through one peer, and unpins, replaces, publishes and writes through the next.
     fn work(&mut self, peers: &[TestPeer], step: usize, number: usize) {
-        let (before, peer) = (&peers[(number + 1) % peers.len()], &peers[number]);
-        let (text, token) = (format!("{}-{step}-{number}", self.name), &self.token);
+        let before = &peers[(number + 1) % peers.len()];
+        let peer = &peers[number];
+        let text = format!("{}-{step}-{number}", self.name);
+        let token = &self.token;
         let add = |what, token, flags| {
             run(before, token, &format!("printf {text}-{what} >file; ctl add -Q --name plain {flags} file"))
                 .ok()
@@ -91,7 +93,8 @@ struct Volunteer {
 
 impl Volunteer {
     fn new(host: &TestPeer) -> Self {
-        let (mut follower, line) = (Follower::alone().unwrap(), host.ctl(&["followers", "open"]).unwrap());
+        let mut follower = Follower::alone().unwrap();
+        let line = host.ctl(&["followers", "open"]).unwrap();
         follower.program = OLD.service().unwrap().with_file_name("cluster-follow");
         let token = line.split(' ').nth(1).unwrap();
         let running = follower.start(&[NAME, "run", "--init", token, "--ipfs=embedded", "--storage-max=1GB"]);
@@ -118,7 +121,8 @@ impl Volunteer {
 fn upgrade_peer_by_peer(consensus: &'static str) {
     let brisk = [("CLUSTER_MONITORPINGINTERVAL", "3s"), ("CLUSTER_RAFT_SNAPSHOTTHRESHOLD", "32")];
     let old = Cluster::new(&brisk).unwrap().program(OLD).consensus(consensus);
-    let (mut peers, mut customers) = (old.with_peers(&[Node; 3], &[]).unwrap().members, Vec::new());
+    let mut peers = old.with_peers(&[Node; 3], &[]).unwrap().members;
+    let mut customers = Vec::new();
     // Raft has no followers.
     let has_volunteer = consensus == "crdt";
     let mut volunteer = has_volunteer.then(|| Volunteer::new(&peers[0]));

@@ -27,7 +27,8 @@ fn ends_with_tenant(claim: &Claim, tenant: &Tenant) -> bool {
 impl ClaimReconciler {
     /// Goes through the claims of each changed tenant once. Those that arrive later come by the change feed.
     pub(super) async fn follow_tenants(&self) {
-        let (mut seen, mut applied) = (Arc::default(), BTreeMap::new());
+        let mut seen = Arc::default();
+        let mut applied = BTreeMap::new();
         loop {
             sleep(SECOND).await;
             let rows = self.roster.rows();
@@ -53,7 +54,8 @@ impl ClaimReconciler {
     async fn examine_all_of(&self, owner: &Owner) -> Result<(), ApiError> {
         let mut position = Some(Vec::new());
         while let Some(after) = position {
-            let (owner, began) = (owner.clone(), Instant::now());
+            let owner = owner.clone();
+            let began = Instant::now();
             let claims;
             (claims, position) =
                 self.pinset.view(move |view| read::listed(view, &owner, false, Some(&after), PAGE)).await?;
@@ -81,7 +83,9 @@ impl ClaimReconciler {
 
         let service = self.claims.clone();
         let found = self.pinset.read(move |store| {
-            let (view, mut changed, mut ended) = (store.snapshot()?, Vec::new(), Vec::new());
+            let view = store.snapshot()?;
+            let mut changed = Vec::new();
+            let mut ended = Vec::new();
             for key in keys {
                 for mut claim in read::on(&*view, &key, None)?.into_iter().filter(Claim::is_listed) {
                     let tenant = stored::row::<Tenants>(&*view, &claim.owner)?.unwrap_or_default();
@@ -90,7 +94,8 @@ impl ClaimReconciler {
                     } else if let Some(factors) =
                         claim.new_factors(&tenant, service.roster.default_replication())
                     {
-                        (claim.pin.options.replication, claim.has_own_factors) = (factors, false);
+                        claim.pin.options.replication = factors;
+                        claim.has_own_factors = false;
                         changed.push(claim);
                     }
                 }

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn two_reservations_are_kept_while_they_are_needed() {
-        let (mut reservations, now) = (Reservations::default(), Instant::now());
+        let mut reservations = Reservations::default();
+        let now = Instant::now();
         let mut relays = [(); 3].map(|()| PeerId::random());
         relays.sort_unstable();
         relays.into_iter().for_each(|relay| reservations.add_relay(relay));

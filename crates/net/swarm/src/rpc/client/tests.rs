@@ -429,7 +429,8 @@ fn connected(peer: FakePeer, trusted: bool) -> Arc<dyn PeerCalls> {
 async fn client_and_server_understand_each_other() {
     let mut peer = FakePeer::new();
     peer.statuses = (0..5000).map(status).collect();
-    let (statuses, garbage) = (peer.statuses.clone(), peer.garbage.clone());
+    let statuses = peer.statuses.clone();
+    let garbage = peer.garbage.clone();
     let blocks = [1, 2, 3].map(|byte| {
         UploadMessage::Block(ContentBlock { cid: lengthen(&cid_1()), data: vec![byte; 1 << 20].into() })
     });

@@ -38,7 +38,8 @@ enum End {
 impl RpcServer {
     /// Passes the messages to the local peer. On success, the stream ends without a further reply.
     pub(super) async fn take_upload(&self, method: Method, stream: &mut CallStream) -> io::Result<()> {
-        let (id, mut answer) = (method.service_id(), Encoder::default());
+        let id = method.service_id();
+        let mut answer = Encoder::default();
         if method == Method::UploadSession {
             write_success(&mut answer, &id);
             ().write(&mut answer);
