@@ -19,7 +19,7 @@ pub(crate) enum SecretCommand {
         /// Also give it to all followers, and so to anybody who has the old secret
         #[arg(long)]
         followers: bool,
-        /// Do so although a writer is silent, and has not said that it stops. Make sure that it is off
+        /// Do so although a silent writer is not known to be off. Make sure that it is
         #[arg(long)]
         force: bool,
     },

@@ -77,7 +77,7 @@ struct State {
     bootstrap: Option<BTreeSet<PeerId>>,
     /// See [`TrustSet::note_contact`].
     is_in_touch: bool,
-    /// Whether this peer has started without knowing a writer, and has not been in touch since. All are new to it then.
+    /// Whether this peer knew no other writer at its start, or when it was last in touch. All are new to it then.
     is_finding_its_cluster: bool,
 }
 
@@ -287,9 +287,10 @@ impl TrustSet {
     pub fn note_contact(&self, is_in_touch: bool, writers: impl IntoIterator<Item = PeerId>) {
         let mut state = self.state.write();
         state.is_in_touch = is_in_touch;
-        state.is_finding_its_cluster &= !is_in_touch;
         if is_in_touch || state.record.familiar.is_none() {
-            state.record.familiar = Some(writers.into_iter().collect());
+            let familiar = BTreeSet::from_iter(writers);
+            state.is_finding_its_cluster = familiar.is_empty();
+            state.record.familiar = Some(familiar);
         }
     }
 

@@ -178,21 +178,40 @@ impl SecretService {
         self.reconcile().await.map(|()| keyring)
     }
 
-    /// A member of Raft admits nobody without the majority, and in a restricted cluster the secret grants no trust.
-    async fn refuse_beside_silent_writers(&self, what: &'static str) -> Result<(), ApiError> {
-        if self.roster.is_raft || self.tables.trust.is_restricted() {
-            return Ok(());
+    /// Like [`Self::replace`], but fails if a silent writer may go on trusting the old secret.
+    async fn replace_everywhere(
+        &self,
+        what: &'static str,
+        recipients: BTreeSet<PeerId>,
+    ) -> Result<SecretStatus, ApiError> {
+        let roster = &self.roster;
+        let exposure = self.sync_status.exposure_to_old_secret().await;
+        if !exposure.silent.is_empty() {
+            let cause = format!(
+                "a silent writer that still runs would go on trusting the old secret. Not known to be off: {}. Reconnect each, \
+                 or make sure that it is off and add --force",
+                roster.names_of(&exposure.silent)
+            );
+            return Err(ApiError::Impossible { what, cause });
         }
-        let silent = self.sync_status.silent_writers_that_may_run().await;
-        if silent.is_empty() {
-            return Ok(());
+        let status = self.replace(what, SecretKind::Private, recipients, false).await?;
+
+        let silent = status
+            .recipients
+            .iter()
+            .filter(|(.., state)| *state == RecipientState::Silent)
+            .map(|(peer, ..)| *peer);
+        let is_exposed = |peer: &PeerId| roster.is_writer(peer) && !exposure.harmless.contains(peer);
+        let lost = Vec::from_iter(silent.filter(is_exposed));
+        if lost.is_empty() {
+            return Ok(status);
         }
         let cause = format!(
-            "these writers do not answer, and have not said that they stop: {}. If one still runs, it goes on trusting whoever has \
-             the old secret. Reconnect them, or make sure that they are off and add --force",
-            self.roster.names_of(&silent)
+            "it has begun, but a writer has gone silent meanwhile, and may still trust the old secret: {}. Reconnect or stop it. \
+             The rotation goes on by itself: see `secret status`",
+            roster.names_of(&lost)
         );
-        Err(ApiError::Impossible { what, cause })
+        Err(ApiError::Impossible { what: "finish the rotation", cause })
     }
 
     /// Rotates to a new secret, and waits for the running `recipients`.
@@ -291,13 +310,16 @@ impl SecretApi for SecretService {
                     "--followers would admit the peers that the last rotation has excluded: run `secret retire` first",
                 );
             }
-            if !force {
-                self.refuse_beside_silent_writers(WHAT).await?;
-            }
+
             let recipients = self.recipients().await?;
             let left_out = self.roster.known_followers().difference(&recipients).count();
             let kind = if with_followers { SecretKind::Public } else { SecretKind::Private };
-            let mut status = self.replace(WHAT, kind, recipients, with_followers).await?;
+            // A member of Raft admits nobody without the majority.
+            let secret_grants_trust = !self.roster.is_raft && !self.tables.trust.is_restricted();
+            let mut status = match secret_grants_trust && !force {
+                true => Box::pin(self.replace_everywhere(WHAT, recipients)).await?,
+                false => self.replace(WHAT, kind, recipients, with_followers).await?,
+            };
             status.notes.extend(notes::of_rotation(
                 &self.roster,
                 &self.tables.trust,

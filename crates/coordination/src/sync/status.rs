@@ -76,8 +76,7 @@ pub(crate) struct State {
     has_joined: AtomicBool,
     /// The writers that others were waiting for when this peer was behind. It may never have met them.
     heard_of: Mutex<BTreeSet<PeerId>>,
-    /// For each writer, the last of its processes that has said farewell.
-    stopped_processes: Mutex<BTreeMap<PeerId, u64>>,
+    farewells: Mutex<stopped_writers::Farewells>,
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
@@ -90,7 +89,7 @@ impl State {
             touch: Mutex::new(Touch::new(steady_now(), config.patience)),
             has_joined: AtomicBool::new(false),
             heard_of: Mutex::default(),
-            stopped_processes: Mutex::default(),
+            farewells: Mutex::default(),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
             may_listen: watch::Sender::new(false),

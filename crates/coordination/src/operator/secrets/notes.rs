@@ -17,7 +17,8 @@ pub(super) fn of_progress(status: &SecretStatus) -> Vec<String> {
             format!("A Go peer cannot fetch the secret, and admits anybody with the old one: {BY_HAND}.")
         }),
         is_unfinished.then(|| match status.accepts_old {
-            true => "A peer that is off fetches the secret when it is back.".to_owned(),
+            true => "A peer that is off fetches the secret when it is back. If it runs 0.6.0, upgrade it before you start it: that release \
+                     trusts the old secret until then.".to_owned(),
             false => {
                 format!("If a peer was off during the whole rotation, it can no longer connect: {BY_HAND}.")
             }

@@ -16,6 +16,23 @@ use tokio::time::timeout;
 /// A frozen peer must not hold up the shutdown of the others.
 const FAREWELL_LIMIT: Duration = Duration::from_secs(1);
 
+/// The farewells that still show that a writer is off, or has yet to meet this peer after its start.
+#[derive(Default)]
+pub(super) struct Farewells {
+    /// For each writer, the process that has said it.
+    processes: BTreeMap<PeerId, u64>,
+    /// The writers that were present at the last look.
+    present: BTreeSet<PeerId>,
+}
+
+/// The writers, by whether they could go on trusting a secret whose rotation they miss.
+pub(crate) struct Exposure {
+    /// These do not answer, and may still run.
+    pub(crate) silent: Vec<PeerId>,
+    /// These are off, or have a list in `trusted_peers`.
+    pub(crate) harmless: BTreeSet<PeerId>,
+}
+
 impl SyncStatus {
     /// Tells the other writers that this process stops.
     pub async fn say_farewell(&self) {
@@ -34,17 +51,34 @@ impl SyncStatus {
 
     pub(crate) fn on_farewell(&self, writer: PeerId, process: u64) {
         if self.roster.is_writer(&writer) {
-            self.state.stopped_processes.lock().insert(writer, process);
+            self.state.farewells.lock().processes.insert(writer, process);
         }
     }
 
-    /// Lists the writers that have said farewell. A ping from another process shows that one has started again.
-    pub(crate) fn stopped_writers(&self) -> Vec<PeerId> {
-        let stopped = self.state.stopped_processes.lock().clone();
-        let is_last_process = |(writer, process): &(PeerId, u64)| {
-            self.roster.last_ping(writer).report.is_none_or(|report| report.process == *process)
+    /// Drops the farewells that may be out of date.
+    pub(super) fn check_farewells(&self, writers: &BTreeMap<PeerId, bool>) {
+        let heard = writers
+            .keys()
+            .filter_map(|writer| Some((*writer, self.roster.last_ping(writer).report?.process)));
+        let heard = BTreeMap::from_iter(heard);
+        let farewells = &mut *self.state.farewells.lock();
+
+        // A ping from another process shows that the writer has started again.
+        farewells.processes.retain(|writer, process| heard.get(writer).is_none_or(|last| last == process));
+
+        // Behind a broken link, a stopped writer can start again and get in touch through the one that has just gone silent.
+        let has_gone_silent = |writer: &PeerId| {
+            writers.get(writer) == Some(&false) && !farewells.processes.contains_key(writer)
         };
-        stopped.into_iter().filter(is_last_process).map(|(writer, _)| writer).collect()
+        if farewells.present.iter().any(has_gone_silent) {
+            farewells.processes.clear();
+        }
+        farewells.present = heard.into_keys().filter(|writer| writers.get(writer) == Some(&true)).collect();
+    }
+
+    /// Lists the writers whose farewell still counts.
+    pub(crate) fn stopped_writers(&self) -> Vec<PeerId> {
+        self.state.farewells.lock().processes.keys().copied().collect()
     }
 
     /// Lists the writers that may have changes which this peer lacks. Go peers take no part in a rotation.
@@ -54,29 +88,40 @@ impl SyncStatus {
         missed
     }
 
-    /// Lists the writers that do not answer, and that may still run and trust whoever has the secret.
-    pub(crate) async fn silent_writers_that_may_run(&self) -> Vec<PeerId> {
+    /// Asks all writers, to find those that a rotation would leave trusting the old secret.
+    pub(crate) async fn exposure_to_old_secret(&self) -> Exposure {
         let roster = &self.roster;
-        let mut writers = BTreeSet::from_iter(self.writers().await.into_keys());
+        let mut writers = BTreeSet::from_iter(self.observe().await.into_keys());
         writers.retain(|peer| !roster.is_foreign(peer));
         let answers = self.ask_for_settings(&writers).await;
 
-        // A peer that has joined or started lately may never have met a writer that the others miss.
-        writers.extend(answers.values().flat_map(|answer| parse_ids(&answer.missed_writers)));
-        writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && !answers.contains_key(peer));
+        // A peer that has joined or started lately knows less than the others.
+        writers.extend(answers.values().flat_map(|answer| self.missed_by(answer)));
+        let mut harmless = BTreeSet::from_iter(self.stopped_writers());
+        let stopped_elsewhere = answers.values().flat_map(|answer| parse_ids(&answer.stopped_writers));
+        harmless.extend(stopped_elsewhere.filter(|writer| roster.release_of(writer).is_none()));
+        let has_list =
+            |writer: &&PeerId| roster.last_ping(writer).report.is_some_and(|report| report.has_trust_list);
+        harmless.extend(writers.iter().filter(has_list));
 
-        let stopped = self.stopped_writers();
-        let stopped_elsewhere =
-            BTreeSet::from_iter(answers.values().flat_map(|answer| parse_ids(&answer.stopped_writers)));
-        let is_harmless = |writer: &PeerId| match roster.last_ping(writer).report {
-            Some(report) => report.has_trust_list || stopped.contains(writer),
-            None => stopped.contains(writer) || stopped_elsewhere.contains(writer),
-        };
-        writers.into_iter().filter(|writer| !is_harmless(writer)).collect()
+        writers.retain(|writer| !answers.contains_key(writer) && !harmless.contains(writer));
+        Exposure { silent: Vec::from_iter(writers), harmless }
+    }
+
+    /// Lists the other writers that the peer with these `settings` is out of touch with.
+    pub(super) fn missed_by(&self, settings: &PeerSettings) -> Vec<PeerId> {
+        let mut missed = parse_ids(&settings.missed_writers);
+        missed.retain(|peer| {
+            *peer != self.roster.local && self.roster.is_writer(peer) && !self.roster.is_foreign(peer)
+        });
+        missed
     }
 
     /// Returns the answers of those `writers` that give one.
-    async fn ask_for_settings(&self, writers: &BTreeSet<PeerId>) -> BTreeMap<PeerId, PeerSettings> {
+    pub(super) async fn ask_for_settings(
+        &self,
+        writers: &BTreeSet<PeerId>,
+    ) -> BTreeMap<PeerId, PeerSettings> {
         let answers =
             join_all(Vec::from_iter(writers.iter().map(|peer| self.roster.settings_of(*peer)))).await;
         writers.iter().zip(answers).filter_map(|(peer, answer)| Some((*peer, answer?))).collect()

@@ -60,12 +60,15 @@ impl SyncStatus {
     /// Notes which writers are present now, and returns them as [`Self::writers`] does.
     pub(super) async fn observe(&self) -> BTreeMap<PeerId, bool> {
         let writers = self.writers().await;
-        if self.state.touch.lock().observe(steady_now(), &writers) {
-            // After a crash, this peer must know whom to wait for.
-            self.network.save_addresses().await;
-        }
+        let has_new = self.state.touch.lock().observe(steady_now(), &writers);
         self.publish();
         self.note_contact(&writers);
+        self.check_farewells(&writers);
+        if has_new {
+            // After a crash, this peer must know whom to wait for, and who is no stranger.
+            self.network.save_addresses().await;
+            self.tables.save_trust().await;
+        }
         self.roster.note_relays(writers.keys().copied());
         writers
     }
@@ -146,15 +149,29 @@ impl SyncStatus {
         };
         let may_rotate = |writer: &&PeerId| !roster.pings_like_go(writer);
         let reached = writers.keys().filter(may_rotate).filter(|writer| !missed.contains(writer));
-        let is_sure = match reached.min_by_key(|_| random()) {
-            // A follower has no guarded rows, and nobody merges from it.
-            _ if roster.is_follower || !missed.iter().any(|writer| may_rotate(&writer)) => true,
-            Some(witness) => roster.settings_of(*witness).await.is_some_and(|theirs| theirs.is_in_touch),
-            None => false,
-        };
+        let reached = BTreeSet::from_iter(reached.copied());
+        let misses_nobody = !missed.iter().any(|writer| may_rotate(&writer));
+        // A follower has no guarded rows, and nobody merges from it.
+        let is_sure = roster.is_follower
+            || self.has_sure_witness(&reached).await
+            || (misses_nobody && self.are_all_writers(&reached).await);
         if is_sure {
             self.state.touch.lock().on_sure();
         }
+    }
+
+    async fn has_sure_witness(&self, reached: &BTreeSet<PeerId>) -> bool {
+        let Some(witness) = reached.iter().min_by_key(|_| random()) else { return false };
+        self.roster.settings_of(*witness).await.is_some_and(|theirs| theirs.is_in_touch)
+    }
+
+    /// Returns whether none of the `reached` writers misses another one. That may have joined while this peer was off.
+    async fn are_all_writers(&self, reached: &BTreeSet<PeerId>) -> bool {
+        let mut asked = reached.clone();
+        asked.retain(|writer| !self.roster.is_foreign(writer));
+        let answers = self.ask_for_settings(&asked).await;
+        let mut missed = answers.values().flat_map(|theirs| self.missed_by(theirs));
+        answers.len() == asked.len() && missed.all(|writer| reached.contains(&writer))
     }
 
     fn says_it_is_in_touch(&self, writer: &PeerId) -> bool {

@@ -223,6 +223,39 @@ fn a_peer_that_was_stopped_right_after_it_joined_trusts_no_new_holder_of_the_old
 }
 
 #[test]
+fn a_farewell_lapses_when_contact_with_another_writer_is_lost() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
+    let [rotating, crashing, stopped] = &mut cluster.members[..] else { unreachable!() };
+    stopped.peer.stop().and_then(|()| crashing.peer.kill()).unwrap();
+    let rotate = || script(rotating, "ctl secret rotate");
+    until_ran(rotating, "the farewell has lapsed", rotate, |ran| ran.out.contains(stopped.peer.id()));
+}
+
+#[test]
+fn a_peer_that_has_stopped_waiting_makes_no_other_one_sure() {
+    let variables = [WATCHFUL[0], WATCHFUL[1], ("CLUSTER_CATCHUPTIMEOUT", "3s")];
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &variables).unwrap();
+    let [mut rotating, mut thief] = [(); 2].map(|()| cluster.make(Node, &WATCHFUL).unwrap());
+    let [first, second] = &mut cluster.members[..] else { unreachable!() };
+    add_reaches(first, second);
+    second.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
+    add_reaches(&rotating, first);
+    until_ok(first, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
+    first.peer.stop().unwrap();
+    script(&rotating, "ctl secret rotate --force").ok();
+    rotating.peer.stop().and_then(|()| first.peer.start()).unwrap();
+
+    // A collection is refused until the peer has stopped waiting.
+    until_ok(first, "ctl ipfs gc --local");
+    second.peer.start().unwrap();
+    add_reaches(first, second);
+    until_ok(second, "ctl ipfs gc --local");
+    thief.peer.join(&[second.peer.swarm_address()]);
+    thief.peer.start().unwrap();
+    second.until("it hears the thief", || Ok(reason(second, &thief) == "stranger")).unwrap();
+}
+
+#[test]
 fn two_peers_that_have_missed_a_rotation_do_not_wait_their_doubt_out() {
     let variables = [WATCHFUL[0], WATCHFUL[1], ("CLUSTER_CATCHUPTIMEOUT", "3s")];
     let mut cluster = Cluster::start("crdt", &[Node; 3], &variables).unwrap();
