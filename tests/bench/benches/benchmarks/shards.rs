@@ -35,6 +35,9 @@ const READER: [(&str, &str); 1] = [("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")];
 
 const ROUNDS: u32 = 3;
 
+/// A short command is run so often, and the median counts.
+const REPEATS: usize = 9;
+
 #[derive(Clone, Copy, clap::ValueEnum)]
 enum Measure {
     /// 10 GiB with two copies on eight peers of 4 GiB, of which one is destroyed and one drained
@@ -237,14 +240,18 @@ fn many(count: usize, record: Record<'_>) {
     let peer = &cluster.members[0];
     fs::write(peer.path("large.car"), overstated_car(count)).unwrap();
     let root = script(peer, "ctl add -Q --format car --no-pin --replication 2 large.car").ok();
-    let mut time = |row: &str, command: &str| {
-        record(row, seconds(|| script(peer, &command.replace("ROOT", &root)).ok()))
-    };
-    time("many: `pin add --shard`, s", "ctl pin add --shard --shard-size 100MB --replication 2 --wait ROOT");
+    let time = |command: &str| seconds(|| script(peer, &command.replace("ROOT", &root)).ok());
+    record(
+        "many: `pin add --shard`, s",
+        time("ctl pin add --shard --shard-size 100MB --replication 2 --wait ROOT"),
+    );
     assert!(
         script(peer, &format!("ctl pin ls --shards {root} | wc -l")).ok().parse::<usize>().unwrap() > count
     );
     for command in ["status ROOT", "status", "health content ROOT", "health content", "pin ls"] {
-        time(&format!("many: `{command}`, s"), &format!("ctl {command}"));
+        // The first runs meet the work that follows the split.
+        let mut times = Vec::from_iter((0..REPEATS).map(|_| time(&format!("ctl {command}"))));
+        times.sort_by(f64::total_cmp);
+        record(&format!("many: `{command}`, s"), times[REPEATS / 2]);
     }
 }
