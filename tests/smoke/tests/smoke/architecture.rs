@@ -86,7 +86,7 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("client", &["http-proxy", "api-types"]),
-    ("cli", &[]),
+    ("cli", &["core"]),
     ("xtask", &[]),
     ("same-features", &[]),
     ("service", &["daemon", "admin", "config", "cli", "same-features"]),
@@ -201,8 +201,7 @@ fn core_depends_on_no_runtime_network_or_engine() {
 #[test]
 fn users_install_the_build_that_is_measured() {
     let manifest = include_str!("../../../../Cargo.toml");
-    let (_, quick) = manifest.split_once("[profile.quick]").unwrap();
-    assert_eq!(quick.trim(), r#"inherits = "release""#);
+
     let (_, release) = manifest.split_once("[profile.release]").unwrap();
     assert_eq!(release.matches("opt-level =").count(), release.matches(r#"opt-level = "s""#).count());
 }

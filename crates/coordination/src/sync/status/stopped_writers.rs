@@ -111,8 +111,11 @@ impl SyncStatus {
     /// Lists the other writers that the peer with these `settings` is out of touch with.
     pub(super) fn missed_by(&self, settings: &PeerSettings) -> Vec<PeerId> {
         let mut missed = parse_ids(&settings.missed_writers);
+        // Such a writer may be a stranger here, so trust does not decide.
         missed.retain(|peer| {
-            *peer != self.roster.local && self.roster.is_writer(peer) && !self.roster.is_foreign(peer)
+            *peer != self.roster.local
+                && !self.tables.trust.is_forgotten(peer)
+                && !self.roster.is_foreign(peer)
         });
         missed
     }
