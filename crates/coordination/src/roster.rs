@@ -231,6 +231,14 @@ impl Roster {
         self.is_go_peer(peer) || self.pings_like_go(peer)
     }
 
+    /// Waits until every member of Raft has been heard since this peer's start, or would have been if it ran.
+    pub(crate) async fn until_members_are_heard(&self) {
+        let is_unheard = |peer: &PeerId| *peer != self.local && self.metrics.ping_value(peer).is_none();
+        while self.is_raft && self.states.is_starting() && self.members().iter().any(is_unheard) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+
     /// Returns the replication factors of pins that set none.
     pub(crate) fn default_replication(&self) -> ReplicationFactors {
         self.settings.borrow().replication.unwrap_or(self.own_settings.0)

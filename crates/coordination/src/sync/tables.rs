@@ -108,7 +108,7 @@ impl Tables {
         &self,
         decide: impl FnOnce(&Rows) -> Result<Vec<Write>, ApiError>,
     ) -> Result<Vec<PeerId>, ApiError> {
-        self.roster.may_write().await?;
+        self.check_may_write().await?;
         // A write wins only over those that its author has seen.
         match self.roster.is_raft {
             true => self.pinset.read_barrier().await?,
@@ -125,6 +125,13 @@ impl Tables {
         // Volunteers learn of it from the next ping.
         told.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && !roster.is_volunteer(peer));
         Ok(self.exchange_with(Vec::from_iter(told)).await)
+    }
+
+    /// A drain is judged at once by which members run, and the rules for a claim depend on their releases. Pings tell both.
+    async fn check_may_write(&self) -> Result<(), ApiError> {
+        self.roster.may_write().await?;
+        self.roster.until_members_are_heard().await;
+        Ok(())
     }
 
     async fn stamp(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {

@@ -20,7 +20,7 @@ const COMPARE_EVERY: Duration = Duration::from_secs(3);
 impl Tables {
     /// Stores rows that go with no pin, and returns them.
     pub(crate) async fn store(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
-        self.roster.may_write().await?;
+        self.check_may_write().await?;
         let rows = self.stamp(writes).await?;
         self.consensus.change_tables(rows.clone().into()).await?;
         Ok(rows)

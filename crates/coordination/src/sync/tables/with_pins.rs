@@ -20,7 +20,7 @@ impl Tables {
     /// Checks that this peer may change claims, and sees to it that their rows can travel with their pins.
     pub(crate) async fn prepare_for_claims(&self) -> Result<(), ApiError> {
         if self.state.claims_checked.lock().is_none_or(|at| at.elapsed() >= CHECK_EVERY) {
-            self.roster.may_write().await?;
+            self.check_may_write().await?;
             self.roster.require(Release::PREVIOUS).await?;
             *self.state.claims_checked.lock() = Some(Instant::now());
         }
