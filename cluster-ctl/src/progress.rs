@@ -171,8 +171,7 @@ impl UploadMeter {
     }
 
     pub(crate) fn summary(&self) -> String {
-        let sent = self.sent();
-        let handled = self.handled();
+        let (sent, handled) = (self.sent(), self.handled());
         format!("{} sent, {} already there", si_size(sent), si_size(handled.saturating_sub(sent)))
     }
 }

@@ -53,8 +53,7 @@ fn parts(request: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn a_folder_is_sent_as_it_is_on_the_disk() {
-    let server = server().await;
-    let folder = folder();
+    let (server, folder) = (server().await, folder());
     let path = folder.path().join("d");
     let base = format!("--host {} add -r {}", server.host, path.display());
     let run = run(&base).await;
@@ -78,8 +77,7 @@ async fn a_folder_is_sent_as_it_is_on_the_disk() {
 
 #[tokio::test]
 async fn every_rule_of_every_file_counts_or_nothing_is_sent() {
-    let server = server().await;
-    let folder = folder();
+    let (server, folder) = (server().await, folder());
     let [content, first, second] =
         ["d", "first", "second"].map(|name| folder.path().join(name).display().to_string());
     let add = format!(
@@ -106,8 +104,7 @@ async fn every_rule_of_every_file_counts_or_nothing_is_sent() {
 
 #[tokio::test]
 async fn all_options_reach_the_server() {
-    let server = server().await;
-    let folder = folder();
+    let (server, folder) = (server().await, folder());
     let file = folder.path().join("d/a");
     let flags = format!(
         "-n x --rmin 1 --rmax 2 --metadata k=v --allocs {PEER},nonsense --no-pin --local -s rabin --layout trickle --hash blake3 \
@@ -126,8 +123,7 @@ async fn all_options_reach_the_server() {
 
 #[tokio::test]
 async fn the_output_is_that_of_the_go_suite() {
-    let server = server().await;
-    let folder = folder();
+    let (server, folder) = (server().await, folder());
     let file = folder.path().join("d/a");
     for (global, flags, expected) in [
         ("", "-q", format!("{OTHER}\n{CID}\n")),
@@ -180,8 +176,7 @@ async fn standard_input_and_urls_are_added() {
 
 #[tokio::test]
 async fn entries_that_cannot_be_added_are_reported_before_anything_is_sent() {
-    let server = server().await;
-    let folder = folder();
+    let (server, folder) = (server().await, folder());
     let d = folder.path().join("d");
     let add = |flags: String| run(format!("--host {} add {flags}", server.host).leak());
     let plain = add(d.display().to_string()).await;

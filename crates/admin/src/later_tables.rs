@@ -41,9 +41,7 @@ pub(crate) fn merge(
     let Some(old) = old.and_then(|old| old.snapshot().ok()).filter(|_| !later.is_empty()) else {
         return Ok(false);
     };
-    let view = restored.snapshot()?;
-    let mut pins = Cursor::all(Tree::Pins);
-    let mut own = Vec::new();
+    let (view, mut pins, mut own) = (restored.snapshot()?, Cursor::all(Tree::Pins), Vec::new());
     let mut unpinned = Vec::new();
     while !pins.is_done() && stored::has_had_claims(&*view)? {
         for key in read::decode_pins(pins.next_page_of(&*view, MAX_PAGE)?)
@@ -66,8 +64,7 @@ pub(crate) fn merge(
     drop(view);
     later.store(restored)?;
     shards::exports::revive(restored, &roots, (local, cluster_runtime::now()), cluster_runtime::random)?;
-    let view = restored.snapshot()?;
-    let mut writes = Vec::new();
+    let (view, mut writes) = (restored.snapshot()?, Vec::new());
     for mut pin in own {
         if own_pin(&*view, &pin.key(), &Owner::Operator)?.is_none() {
             (pin.allocations, pin.named) = Default::default();

@@ -201,9 +201,7 @@ impl OpenedState {
         match self.kept_by()?.filter(|kept_by| *kept_by != wanted) {
             None => Ok(()),
             Some(kept_by) => {
-                let path = self.path.clone();
-                let kept_by = kept_by.name();
-                let wanted = wanted.name();
+                let (path, kept_by, wanted) = (self.path.clone(), kept_by.name(), wanted.name());
                 Err(StateError::OtherConsensus { path, kept_by, wanted })
             }
         }

@@ -105,8 +105,7 @@ impl Host {
             address.pop();
             return Ok(Self::Libp2p { address, peer: Box::new(peer) });
         }
-        let mut place = None;
-        let mut port = None;
+        let (mut place, mut port) = (None, None);
         for part in &address {
             match part {
                 P::Ip4(ip) => place = Some(Place::Ip(ip.into())),

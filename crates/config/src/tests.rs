@@ -199,8 +199,7 @@ fn every_variable_takes_effect() {
     )
     .unwrap();
     for key in table::keys() {
-        let path = &key.path;
-        let variable = &key.variable;
+        let (path, variable) = (&key.path, &key.variable);
         let initial = match path {
             _ if path.starts_with("datastore.sled") => &on_sled,
             _ if path.starts_with("consensus.raft") => &with_raft,

@@ -46,8 +46,7 @@ pub(crate) async fn visit(
         (visit_at(secret, peer, address).await, address.clone())
     };
     let mut attempts = FuturesUnordered::from_iter(addresses.iter().map(attempt));
-    let mut causes = Vec::new();
-    let mut refusal = None;
+    let (mut causes, mut refusal) = (Vec::new(), None);
     while let Some((outcome, address)) = attempts.next().await {
         match outcome {
             Ok(calls) => return Ok((calls, address)),

@@ -144,9 +144,7 @@ impl Connection {
     }
 
     async fn head(&mut self) -> Result<u16> {
-        self.stream_error = None;
-        self.etag = None;
-        self.next_cursor = None;
+        (self.stream_error, self.etag, self.next_cursor) = (None, None, None);
         let mut status = 0;
         while status < 200 {
             let first = self.line().await?;

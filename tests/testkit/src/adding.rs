@@ -149,8 +149,7 @@ impl FakeCluster {
 
 /// Returns the pieces that upload one file.
 pub fn file(path: &str, content: impl Into<bytes::Bytes>) -> [AddPiece; 2] {
-    let path = path.into();
-    let attributes = EntryAttributes::default();
+    let (path, attributes) = (path.into(), EntryAttributes::default());
     [AddPiece::File { path, attributes }, AddPiece::Bytes(content.into())]
 }
 

@@ -100,8 +100,7 @@ impl Tree {
         let Entry { cid, staged, path } = &entry;
         let mut file = StagedFile::new(staged, is_taken);
         let block = blocks.get_for(*cid, &mut file).await?;
-        let inspected = as_entry(cid, &block)?;
-        let mut opened = None;
+        let (inspected, mut opened) = (as_entry(cid, &block)?, None);
         match &inspected.content {
             Content::Symlink(target) => {
                 let cleared = if is_taken { remove(staged) } else { Ok(()) };
@@ -197,8 +196,7 @@ fn as_entry(cid: &LongCid, block: &Bytes) -> Result<Inspected, Failure> {
 
 pub(super) async fn list(blocks: &Blocks<'_>, cid: &LongCid) -> Result<Vec<(OsString, Link)>, Failure> {
     let shards = &mut InOrder::new(blocks, &[*cid], DagScope::Shards, None);
-    let mut listing = Listing::new(*cid, shards.get(*cid).await?)?;
-    let mut entries = Vec::new();
+    let (mut listing, mut entries) = (Listing::new(*cid, shards.get(*cid).await?)?, Vec::new());
     while let Some(entry) = listing.next(shards).await? {
         entries.push(entry);
     }

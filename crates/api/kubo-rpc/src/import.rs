@@ -44,8 +44,7 @@ pub(crate) async fn import(service: Arc<Service>, head: Parts, body: Body) -> Re
         return Ok(reply);
     }
     let lines = stream::unfold(Some(Lines::new(reply.into_body())), move |lines| {
-        let service = service.clone();
-        let template = template.clone();
+        let (service, template) = (service.clone(), template.clone());
         async move {
             let mut lines = lines?;
             match lines.next().await {

@@ -98,8 +98,7 @@ async fn post_changes(
     let api = Ports { pins, pinset, audit: cluster.audit().ok().cloned() };
     let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
-    let by = caller(&head);
-    let mut first = Vec::new();
+    let (by, mut first) = (caller(&head), Vec::new());
     let mode = Mode {
         reports_dropped: head.headers.contains_key(StoredPin::HEADER),
         is_export: Query::parse(head.uri.query()).get("export") == Some("true"),
@@ -117,8 +116,7 @@ async fn post_changes(
         let _ = tokio::time::timeout(CONTINUE_LIMIT, lines.fill()).await;
     }
     let outcomes = stream::unfold(lines, move |mut lines| {
-        let api = api.clone();
-        let by = by.clone();
+        let (api, by) = (api.clone(), by.clone());
         async move {
             let group = lines.group().await;
             if group.is_empty() { None } else { Some((Ok(make(&api, &by, mode, group).await), lines)) }
@@ -130,8 +128,7 @@ async fn post_changes(
 /// Applies a group of changes concurrently. Changes to the same CID are applied in order.
 async fn make(api: &Ports, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
-    let mut running = Vec::new();
-    let mut keys = HashSet::new();
+    let (mut running, mut keys) = (Vec::new(), HashSet::new());
     let mut has_unpin = false;
     for (number, line) in lines {
         let change = line.map_err(LineError::from).and_then(|line| Change::parse(&line));

@@ -94,9 +94,7 @@ async fn patch_pin(
                 available,
             }))) => {
                 let held = minimum.saturating_sub(needed);
-                let needed = needed + held;
-                let wanted = wanted + held;
-                let available = available + held;
+                let (needed, wanted, available) = (needed + held, wanted + held, available + held);
                 return Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotEnoughPeers {
                     needed,
                     wanted,
@@ -133,8 +131,7 @@ fn edited(current: &Pin, edit: &PinEdit) -> Result<Pin, RestError> {
     }
     if let Err(error @ (ReplicationError::MinAboveMax | ReplicationError::HalfEverywhere)) = factors.policy()
     {
-        let min = factors.min;
-        let max = factors.max;
+        let (min, max) = (factors.min, factors.max);
         let remedy = match (edit.replication_factor_min.and(edit.replication_factor_max), error) {
             (None, _) => "give both factors",
             (_, ReplicationError::MinAboveMax) => "the minimum cannot be above the maximum",

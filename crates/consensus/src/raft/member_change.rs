@@ -77,8 +77,7 @@ impl MemberChange {
     }
 
     pub(super) fn read(row: &mut RowReader<'_>) -> Option<Self> {
-        let kind = row.byte()?;
-        let peer = PeerId::from_bytes(row.bytes()?).ok()?;
+        let (kind, peer) = (row.byte()?, PeerId::from_bytes(row.bytes()?).ok()?);
         Some(match kind {
             1 => Self::AddLearner(peer),
             2 => Self::Promote(peer),
@@ -135,8 +134,7 @@ impl ChangeRefused {
     }
 
     pub(super) fn read(row: &mut RowReader<'_>) -> Option<Self> {
-        let kind = row.byte()?;
-        let peer = PeerId::from_bytes(row.bytes()?).ok()?;
+        let (kind, peer) = (row.byte()?, PeerId::from_bytes(row.bytes()?).ok()?);
         Some(match kind {
             1 => Self::LastVoter(peer),
             2 => Self::NotMember(peer),

@@ -112,17 +112,14 @@ impl Heard {
 
     fn note(&mut self, run: RunId, now: Instant) {
         if run == self.current {
-            self.spoke = now;
-            self.instead = None;
+            (self.spoke, self.instead) = (now, None);
         } else if self.earlier.contains(&run) {
             self.note_earlier(run, now);
         } else {
             // A new run ID means a restart or a second process. Reset duplicate detection, since a previously detected
             // duplicate may have exited.
             self.replace(run, now);
-            self.since = now;
-            self.late = None;
-            self.duplicate = None;
+            (self.since, self.late, self.duplicate) = (now, None, None);
         }
     }
 
@@ -131,8 +128,7 @@ impl Heard {
             self.earlier.pop_front();
         }
         self.earlier.push_back(std::mem::replace(&mut self.current, run));
-        self.spoke = now;
-        self.instead = None;
+        (self.spoke, self.instead) = (now, None);
     }
 
     /// Handles a message with an earlier run ID. The message may simply be delayed, or that process may still be
@@ -214,8 +210,7 @@ impl Runs {
         let heard = all.entry(peer).or_insert_with(|| Heard::new(run, now));
         let before = heard.duplicate;
         heard.note(run, now);
-        let current = heard.current;
-        let duplicate = heard.duplicate;
+        let (current, duplicate) = (heard.current, heard.duplicate);
         drop(all);
         match duplicate {
             None if run == current => Speaker::Peer,
@@ -305,9 +300,7 @@ mod tests {
 
     #[test]
     fn late_messages_do_not_turn_a_restart_into_a_duplicate() {
-        let known = Runs::default();
-        let peer = PeerId::random();
-        let start = Instant::now();
+        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [one, two, _] = runs();
         assert_eq!(known.hear(peer, one, start), Speaker::Peer);
         assert_eq!(known.hear(peer, two, start), Speaker::Peer);
@@ -325,9 +318,7 @@ mod tests {
 
     #[test]
     fn a_living_process_soon_counts_again_despite_late_messages() {
-        let known = Runs::default();
-        let peer = PeerId::random();
-        let start = Instant::now();
+        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [gone, living, _] = runs();
         known.hear(peer, living, start);
         let mut at = start + RESTART_GRACE;
@@ -347,9 +338,7 @@ mod tests {
 
     #[test]
     fn duplicates_that_send_in_long_turns_are_found() {
-        let known = Runs::default();
-        let peer = PeerId::random();
-        let start = Instant::now();
+        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [one, two, _] = runs();
         let turns = (0..20).flat_map(|turn| (0..30).map(move |word| (turn, word)));
         let found = turns.into_iter().find(|(turn, word)| {
@@ -374,9 +363,7 @@ mod tests {
 
     #[test]
     fn duplicates_are_both_refused_until_one_restarts() {
-        let known = Runs::default();
-        let peer = PeerId::random();
-        let start = Instant::now();
+        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
         let [one, two, three] = runs();
         known.hear(peer, one, start);
         known.hear(peer, two, start);

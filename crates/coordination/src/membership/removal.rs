@@ -42,8 +42,7 @@ impl Notice {
 
 impl Drop for Notice {
     fn drop(&mut self) {
-        let roster = self.roster.clone();
-        let number = self.number;
+        let (roster, number) = (self.roster.clone(), self.number);
         roster.removals.note(number, None);
         cluster_runtime::spawn(async move { tell(&roster, number, None).await });
     }
@@ -68,8 +67,7 @@ impl Membership {
         peer: PeerId,
         Removal { forget, force }: Removal,
     ) -> Result<(), ApiError> {
-        let members = self.members.as_ref();
-        let is_self = peer == self.roster.local;
+        let (members, is_self) = (self.members.as_ref(), peer == self.roster.local);
         match members {
             None if !forget => return Err(self.why_not_without_forget(peer).await),
             None if is_self => return Err(ApiError::ForgetSelf),
@@ -168,8 +166,7 @@ impl Membership {
         self.pin_service.take_pins_from(leaving.peer).await?;
         let risk = self.copy_from(leaving, notice).await?;
         for damaged in risk.damaged {
-            let cid = damaged.example.unwrap_or_default();
-            let cause = damaged.cause;
+            let (cid, cause) = (damaged.example.unwrap_or_default(), damaged.cause);
             tracing::error!(target: "cluster", %cid, cause, "a peer is removed whose copy of a pin was damaged");
         }
         Ok(())
@@ -180,8 +177,7 @@ impl Membership {
     /// # Errors
     /// If that is not so or not known, and does not get better. The copies that were begun go on.
     async fn copy_from(&self, leaving: Leaving, notice: &Notice) -> Result<Risk, ApiError> {
-        let mut fewest = u64::MAX;
-        let mut since = Instant::now();
+        let (mut fewest, mut since) = (u64::MAX, Instant::now());
         loop {
             notice.give().await;
             let risk = self.decommission.judge(leaving).await?;
@@ -211,8 +207,7 @@ impl Membership {
                 None => {
                     if at_risk < fewest {
                         tracing::info!(target: "cluster", peer = %leaving.peer, at_risk, copying, "copying pins before a peer is removed");
-                        fewest = at_risk;
-                        since = Instant::now();
+                        (fewest, since) = (at_risk, Instant::now());
                     }
                     if copying < at_risk || since.elapsed() >= PATIENCE {
                         let pins = risk.roots().pins(at_risk);

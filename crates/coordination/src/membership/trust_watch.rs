@@ -35,11 +35,8 @@ enum Answer {
 impl TrustWatch {
     /// Runs the job, with a round in each `interval` and after each change of the tables.
     pub async fn run(self: Arc<Self>, interval: Duration) {
-        let trust = &self.tables.trust;
-        let mut new_rows = self.roster.new_rows.subscribe();
-        let mut probes = Probes::default();
-        let mut acceptor = None;
-        let mut logged = BTreeSet::new();
+        let (trust, mut new_rows) = (&self.tables.trust, self.roster.new_rows.subscribe());
+        let (mut probes, mut acceptor, mut logged) = (Probes::default(), None, BTreeSet::new());
         loop {
             for peer in trust.beyond_configuration().into_iter().filter(|peer| logged.insert(*peer)) {
                 tracing::info!(
@@ -64,8 +61,7 @@ impl TrustWatch {
 
     /// In a restricted cluster, one writer that trusts this peer is enough: the others take its changes through that one.
     async fn check_acceptance(&self, acceptor: &mut Option<PeerId>) {
-        let roster = &self.roster;
-        let trust = &self.tables.trust;
+        let (roster, trust) = (&self.roster, &self.tables.trust);
         if roster.is_raft || !trust.is_restricted() {
             return;
         }
@@ -91,8 +87,7 @@ impl TrustWatch {
     }
 
     async fn probe_members(&self, probes: &mut Probes) {
-        let roster = &self.roster;
-        let members = self.roster.running();
+        let (roster, members) = (&self.roster, self.roster.running());
         probes.retain(&members);
         for peer in members.into_iter().filter(|peer| *peer != roster.local && roster.is_trusted(peer)) {
             if probes.is_due(&peer) && probes.note(peer, self.probe(peer).await) {
@@ -164,8 +159,7 @@ mod tests {
 
     #[test]
     fn a_member_is_probed_until_it_trusts_and_again_when_it_comes_back() {
-        let mut probes = Probes::default();
-        let peer = PeerId::random();
+        let (mut probes, peer) = (Probes::default(), PeerId::random());
         assert!(probes.is_due(&peer));
         assert!(!probes.note(peer, Answer::Unreachable) && probes.is_due(&peer));
         assert!(probes.note(peer, Answer::Refuses) && probes.is_due(&peer));

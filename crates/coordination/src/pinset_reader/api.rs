@@ -27,9 +27,7 @@ impl PinsetApi for PinsetReader {
 
     /// Each page shows the pinset as it is when the page is read.
     fn allocations(&self, kinds: PinKindFilter) -> Pages<Pin> {
-        let store = self.store.clone();
-        let mut cursor = Cursor::all(Tree::Pins);
-        let mut limit = FIRST_PAGE;
+        let (store, mut cursor, mut limit) = (self.store.clone(), Cursor::all(Tree::Pins), FIRST_PAGE);
         stream(move || {
             if cursor.is_done() {
                 return Ok(None);
@@ -44,9 +42,7 @@ impl PinsetApi for PinsetReader {
     }
 
     fn pinset_at_once(&self, kinds: PinKindFilter) -> Pages<Pin> {
-        let store = self.store.clone();
-        let mut cursor = Cursor::all(Tree::Pins);
-        let mut snapshot = None;
+        let (store, mut cursor, mut snapshot) = (self.store.clone(), Cursor::all(Tree::Pins), None);
         stream(move || {
             let snapshot = match &snapshot {
                 Some(taken) => taken,
@@ -78,14 +74,12 @@ impl PinsetApi for PinsetReader {
     }
 
     fn requested_pins(&self) -> Pages<Pin> {
-        let store = self.store.clone();
-        let mut cursor = Cursor::all(Tree::Pins);
+        let (store, mut cursor) = (self.store.clone(), Cursor::all(Tree::Pins));
         stream(move || {
             if cursor.is_done() {
                 return Ok(None);
             }
-            let view = store.snapshot()?;
-            let mut own = Vec::new();
+            let (view, mut own) = (store.snapshot()?, Vec::new());
             for pin in read::decode_pins(cursor.next_page_of(&*view, PAGE)?) {
                 own.extend(match pin.is_claimed {
                     true => claims::read::own_pin(&*view, &pin.key(), &Owner::Operator)?.map(|(pin, _)| pin),

@@ -91,8 +91,7 @@ impl MetricsBoard {
         if peer == self.me {
             return Verdict::Ignore;
         }
-        let now = now();
-        let is_ping = metric.name == PING;
+        let (now, is_ping) = (now(), metric.name == PING);
         let mut state = self.state.lock();
         let expires = metric.expires;
         if let Some(reading) = state.clocks.get(&peer) {
@@ -201,8 +200,7 @@ impl MetricsBoard {
         let text = &monitor.last(PING, peer).filter(|ping| !ping.value.is_empty())?.value;
         let (decoded, value) = pings.entry(*peer).or_default();
         if decoded != text {
-            *decoded = text.clone();
-            *value = PingValue::decode(text);
+            (*decoded, *value) = (text.clone(), PingValue::decode(text));
         }
         Some(read(value))
     }
@@ -352,8 +350,7 @@ mod tests {
     #[test]
     fn a_greeted_peer_is_a_member_and_its_own_ping_stays() {
         let board = MetricsBoard::new(PeerId::random());
-        let silent = PeerId::random();
-        let heard = PeerId::random();
+        let (silent, heard) = (PeerId::random(), PeerId::random());
         let sent = PingValue { peername: "b".to_owned(), ..PingValue::default() };
         board.on_metric(ping(heard, &sent.encode(), HOUR));
         board.count_as_member(silent, HOUR);
@@ -390,9 +387,7 @@ mod tests {
     #[test]
     fn peers_are_ranked_by_the_metrics_named() {
         let board = MetricsBoard::new(PeerId::random());
-        let a = PeerId::random();
-        let b = PeerId::random();
-        let c = PeerId::random();
+        let (a, b, c) = (PeerId::random(), PeerId::random(), PeerId::random());
         for (peer, space) in [(a, 1), (b, 2), (c, 3)] {
             let value = space.to_string();
             board.on_metric(Metric {

@@ -62,9 +62,7 @@ impl OpenShard {
 
 impl Builder {
     pub(super) fn new(sharding: Arc<Sharding>, record: Record, rooms: Rooms) -> Self {
-        let measured = Some(Instant::now());
-        let finishing = JoinSet::new();
-        let stored = Vec::new();
+        let (measured, finishing, stored) = (Some(Instant::now()), JoinSet::new(), Vec::new());
         Self { sharding, record, rooms, quota_room: None, measured, finishing, stored }
     }
 
@@ -133,8 +131,7 @@ impl Builder {
 
     async fn measure(&mut self) -> Result<(), ApiError> {
         self.await_finishing(0).await?;
-        self.rooms = self.sharding.measure_rooms().await;
-        self.measured = Some(Instant::now());
+        (self.rooms, self.measured) = (self.sharding.measure_rooms().await, Some(Instant::now()));
         Ok(())
     }
 
@@ -165,8 +162,7 @@ impl Builder {
         shard.delivery.send(&UploadMessage::Root { cid, is_partial: false }).await?;
         let OpenShard { delivery, reserved: (charged, reserved), has_blocks, .. } = shard;
         self.rooms.refund(&charged, reserved.saturating_sub(size));
-        let sharding = self.sharding.clone();
-        let mut claim = part.claim(&self.record, Vec::new());
+        let (sharding, mut claim) = (self.sharding.clone(), part.claim(&self.record, Vec::new()));
         claim.pin.options.pin_update = replaces.filter(|old| *old != part.cid);
         self.finishing.spawn(async move {
             let mut delivered = delivery.finish(false).await?;

@@ -114,8 +114,7 @@ pub fn by_day(
     let of_day = |day| {
         let mut peak = None;
         while let Some((noted, row)) = rows.pop_if(|(noted, _)| *noted <= day) {
-            peak = (noted == day).then_some(row.peak);
-            carried = row.last;
+            (peak, carried) = ((noted == day).then_some(row.peak), row.last);
         }
         (day, peak.unwrap_or(carried))
     };

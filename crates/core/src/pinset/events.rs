@@ -170,8 +170,7 @@ pub fn batches(
     to: u64,
     limit: usize,
 ) -> Result<Vec<(u64, EventBatch)>, StoreError> {
-    let from = key(from);
-    let to = key(to);
+    let (from, to) = (key(from), key(to));
     let rows = snapshot.page(Tree::Events, Bound::Included(&from), Bound::Included(&to), limit)?;
     Ok(rows
         .into_iter()

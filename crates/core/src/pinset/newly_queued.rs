@@ -89,8 +89,7 @@ impl NewlyQueued {
             self.index_all(staged);
         }
         if self.keys.is_empty() {
-            self.changes = 0;
-            position.indexed = position.batch;
+            (self.changes, position.indexed) = (0, position.batch);
         }
     }
 }

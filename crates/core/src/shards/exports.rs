@@ -116,8 +116,7 @@ pub fn revive(
     (local, now): (PeerId, UnixMillis),
     random: fn() -> u64,
 ) -> Result<(), StoreError> {
-    let view = store.snapshot()?;
-    let mut writes = Vec::new();
+    let (view, mut writes) = (store.snapshot()?, Vec::new());
     for record in records.iter().filter(|it| it.is_live()) {
         let Some(root) = record.root else { continue };
         let known = read::of_root(&*view, &PinKey::from_cid(&root))?;

@@ -4,17 +4,17 @@ use super::{Audience, Restriction, Row, SealKeys, Spec, Table, Tombstones, Versi
 use crate::{
     PeerId, UnixMillis,
     access::Grant,
+    capability::Capability,
     claims::{self, Claim, Owner},
     keyring::{self, Rotation},
     naming::{self, Assignment, KeptRecord, Name},
-    release::Release,
     shards,
     tenant::{self, DailyUsage, Tenant},
 };
 use crdts::CvRDT;
 
 macro_rules! tables {
-    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path, $needs:ident;)*) => {
+    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path, $capability:ident;)*) => {
         $(
             $(#[$doc])*
             #[derive(Debug)]
@@ -28,7 +28,7 @@ macro_rules! tables {
                     audience: Audience::$audience,
                     tombstones: Tombstones::$tombstones,
                     merge: $merge,
-                    needs: Release::$needs,
+                    capability: Capability::$capability,
                 };
             }
         )*
@@ -38,58 +38,58 @@ macro_rules! tables {
     };
 }
 
-// A new table needs the release that brings it. The first ones need none, so that a writer that is too old can be removed.
+// A new table gets a new capability, so that the older features go on during an upgrade.
 tables! {
     /// The peers whose pins are to move to others.
-    Drains "drains/": PeerId => (), Open, Kept, later_wins, Earlier;
+    Drains "drains/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that are learners of Raft only because they drain.
-    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins, Earlier;
+    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that were removed with `peers rm --forget`. Nobody trusts them, whatever else says so.
-    Retired "retired/": PeerId => (), Open, Kept, later_wins, Earlier;
+    Retired "retired/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that are followers although they are trusted, so that nobody waits for their changes.
-    Follows "follows/": PeerId => (), Open, Kept, later_wins, Earlier;
+    Follows "follows/": PeerId => (), Open, Kept, later_wins, Facts;
     /// The peers that are trusted, even if `trusted_peers` does not name them.
-    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins, Earlier;
+    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins, Facts;
     /// In `trusted_peers`, `*` stands only for the peers in [`Trusted`].
-    OnlyListedTrusted "only-listed-trusted": () => Restriction, Open, Kept, later_wins, Earlier;
+    OnlyListedTrusted "only-listed-trusted": () => Restriction, Open, Kept, later_wins, Facts;
     /// The planner is to change nothing.
-    Paused "paused": () => (), Open, Kept, later_wins, Earlier;
+    Paused "paused": () => (), Open, Kept, later_wins, Facts;
     /// The planner is to even out the fill of the peers.
-    Rebalancing "rebalancing": () => (), Open, Kept, later_wins, Earlier;
+    Rebalancing "rebalancing": () => (), Open, Kept, later_wins, Facts;
     /// The tokens, by name.
-    Tokens "token/": String => Grant, Guarded, Dropped, later_wins, Earlier;
+    Tokens "token/": String => Grant, Guarded, Dropped, later_wins, Facts;
     /// When each invitation ends, by the hash of its pass.
-    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins, Earlier;
+    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins, Facts;
     /// The keys with which each peer seals rows into its blocks.
-    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins, V0_6;
+    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins, Claims;
     /// Who wants a pin kept, by CID, owner and request.
-    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge, V0_6;
+    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge, Claims;
     /// The tenants, also removed ones.
-    Tenants "tenant/": Owner => Tenant, Guarded, Kept, tenant::merge, V0_6;
+    Tenants "tenant/": Owner => Tenant, Guarded, Kept, tenant::merge, Claims;
     /// What each tenant has used, by tenant and day.
-    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins, V0_6;
+    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins, Claims;
     /// The names that are published or followed, with their private keys, by owner, label and public key.
-    Names "name/": String => Name, WithPins, Kept, naming::merge, V0_6;
+    Names "name/": String => Name, WithPins, Kept, naming::merge, Names;
     /// The IPNS records that the gateways serve, by key and sequence number.
-    Records "record/": String => KeptRecord, Public, Dropped, later_wins, V0_6;
+    Records "record/": String => KeptRecord, Public, Dropped, later_wins, Names;
     /// The domains under which the gateways serve names.
-    Domains "domain/": String => Assignment, Open, Kept, later_wins, V0_6;
+    Domains "domain/": String => Assignment, Open, Kept, later_wins, Names;
     /// Whether `followers open` has made the copies of followers extra.
-    Collaborative "collaborative": () => (), Open, Kept, later_wins, V0_6;
+    Collaborative "collaborative": () => (), Open, Kept, later_wins, Volunteers;
     /// The blocks that are taken down, by double hash.
-    Denied "denied/": String => (), Open, Kept, later_wins, V0_6;
+    Denied "denied/": String => (), Open, Kept, later_wins, Takedowns;
     /// Their CIDs and the reasons, by the same key.
-    DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, V0_6;
+    DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, Takedowns;
     /// The newest rotation of the cluster secret. The secret itself is in no table.
-    SecretRotation "secret-rotation": () => Rotation, Open, Kept, keyring::merge, V0_6;
+    SecretRotation "secret-rotation": () => Rotation, Open, Kept, keyring::merge, Rotation;
     /// The replication factors of pins that set none, in place of each peer's own setting.
-    DefaultReplication "default-replication": () => crate::ReplicationFactors, Open, Kept, later_wins, V0_6;
+    DefaultReplication "default-replication": () => crate::ReplicationFactors, Open, Kept, later_wins, Settings;
     /// The `repin_grace_period` of all peers.
-    GracePeriod "grace-period": () => std::time::Duration, Open, Kept, later_wins, V0_6;
+    GracePeriod "grace-period": () => std::time::Duration, Open, Kept, later_wins, Settings;
     /// Whether there has ever been a sharded root. Until then, no request looks for one.
-    UsesShards "uses-shards": () => (), Open, Kept, later_wins, V0_6;
+    UsesShards "uses-shards": () => (), Open, Kept, later_wins, Shards;
     /// The sharded roots and the unfinished uploads of such, by a random ID.
-    ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, V0_6;
+    ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, Shards;
 }
 
 /// The version with the greater time and author wins.

@@ -68,8 +68,7 @@ impl Listing {
         if self.began.is_some() || now < self.not_before || !is_worth_it || is_too_soon {
             return false;
         }
-        self.queued = 0;
-        self.began = Some(now);
+        (self.queued, self.began) = (0, Some(now));
         true
     }
 
@@ -107,9 +106,7 @@ mod tests {
     #[test]
     fn arriving_pins_cause_few_listings_unless_the_daemon_has_them() {
         let listings = |is_held: bool| {
-            let mut listing = Listing::new(1000);
-            let mut waiting = 0;
-            let mut ticks = Vec::new();
+            let (mut listing, mut waiting, mut ticks) = (Listing::new(1000), 0, Vec::new());
             for tick in 1..=105 {
                 if tick <= 100 {
                     (0..2000).for_each(|_| listing.on_queued());

@@ -19,8 +19,7 @@ use std::{sync::Arc, time::Duration};
 
 #[test]
 fn a_transient_row_leaves_no_trace_unless_it_stays_or_hides_a_stored_one() {
-    let store = MemoryStore::new();
-    let tree = Tree::Frontier;
+    let (store, tree) = (MemoryStore::new(), Tree::Frontier);
     let mut stored = Batch::new();
     stored.put(tree, "stored", "old");
     store.commit(stored, Durability::Lazy).unwrap();
@@ -67,8 +66,7 @@ impl Backend for HalfWay {
 
 #[test]
 fn an_input_that_fails_half_way_is_never_stored_and_rejects_no_other() {
-    let store = Arc::new(MemoryStore::new());
-    let now = UnixMillis(1);
+    let (store, now) = (Arc::new(MemoryStore::new()), UnixMillis(1));
     let config = WriterConfig {
         local: PeerId::random(),
         replication: ReplicationFactors::EVERYWHERE,

@@ -43,8 +43,7 @@ fn config() -> TrackerConfig {
 
 impl World {
     fn new() -> Self {
-        let store = Arc::new(MemoryStore::new());
-        let local = PeerId::random();
+        let (store, local) = (Arc::new(MemoryStore::new()), PeerId::random());
         let writer = WriterConfig {
             local,
             replication: ReplicationFactors::EVERYWHERE,

@@ -66,8 +66,7 @@ impl OpenedConsensus {
         store: &Arc<dyn Datastore>,
         trusted: &Trusted,
     ) -> Result<Self, DaemonError> {
-        let config = &prepared.config;
-        let id = prepared.identity.id();
+        let (config, id) = (&prepared.config, prepared.identity.id());
         let (signals, tracker_feed) = feed();
         match &config.consensus {
             ConsensusConfig::Crdt(crdt) => {

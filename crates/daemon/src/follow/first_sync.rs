@@ -38,8 +38,7 @@ impl FirstSync {
             // Skip the first tick: it comes at once, when there is nothing to log yet.
             looks.tick().await;
         }
-        let mut pace = Pace::default();
-        let mut was_settled = false;
+        let (mut pace, mut was_settled) = (Pace::default(), false);
         loop {
             let now = looks.tick().await;
             let Some(read) = self.counts.read().await else { continue };

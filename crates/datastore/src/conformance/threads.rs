@@ -16,8 +16,7 @@ pub(super) fn one_order(fixture: &mut dyn Fixture) {
         let next = Mutex::new(floor);
         std::thread::scope(|scope| {
             for (thread, tree) in (0..).zip(TREES) {
-                let store = &*store;
-                let next = &next;
+                let (store, next) = (&*store, &next);
                 scope.spawn(move || write_numbers(store, tree, next, floor + 200, thread));
             }
         });

@@ -53,8 +53,7 @@ impl Engine {
         match tree.call("read", |tree| tree.get(LAYOUT_KEY))?.as_deref() {
             Some([LAYOUT]) => {}
             Some([found, ..]) => {
-                let found = u32::from(*found);
-                let supported = u32::from(LAYOUT);
+                let (found, supported) = (u32::from(*found), u32::from(LAYOUT));
                 return Err(StoreError::NewerFormat { path: folder.to_owned(), found, supported });
             }
             Some([]) => return Err(damaged("the version of its layout cannot be read")),
@@ -241,8 +240,7 @@ impl Engine {
         while page.len() < limit {
             let next = match (held.peek(), over.peek()) {
                 (Some(Ok((held, _))), Some((over, _))) => {
-                    let held: &[u8] = held;
-                    let over: &[u8] = over;
+                    let (held, over): (&[u8], &[u8]) = (held, over);
                     if backwards { over.cmp(held) } else { held.cmp(over) }
                 }
                 (Some(_), _) => Ordering::Less,

@@ -78,8 +78,7 @@ impl CarPieces {
         progress: impl Fn() -> u64,
         attempt: impl Fn() -> BoxFuture<'a, Result<(), IpfsError>>,
     ) -> Result<(), IpfsError> {
-        let root = request.cid;
-        let mut arrivals = self.arrivals.subscribe();
+        let (root, mut arrivals) = (request.cid, self.arrivals.subscribe());
         let outcome = loop {
             tokio::select! {
                 biased;
@@ -104,8 +103,7 @@ impl CarPieces {
         if !self.roots.lock().iter().any(is_impatient) {
             return pending().await;
         }
-        let mut before = progress();
-        let mut still = Duration::ZERO;
+        let (mut before, mut still) = (progress(), Duration::ZERO);
         loop {
             let step = Duration::from_secs(1);
             sleep(step).await;

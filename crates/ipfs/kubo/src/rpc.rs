@@ -173,9 +173,7 @@ impl Rpc {
 
     /// Makes the error for a call that missed its deadline.
     pub(crate) fn too_late(&self, path: &str, deadline: Deadline) -> IpfsError {
-        let node = self.node.clone();
-        let path = path.to_owned();
-        let after = deadline.after;
+        let (node, path, after) = (self.node.clone(), path.to_owned(), deadline.after);
         if deadline.stall {
             IpfsError::Stalled { node, path, after }
         } else {
@@ -283,8 +281,7 @@ impl Answer<'_> {
                 Ok(None) | Err(_) => break,
             }
         }
-        let path = self.path.to_owned();
-        let status = status.as_u16();
+        let (path, status) = (self.path.to_owned(), status.as_u16());
         match serde_json::from_slice::<ErrorAnswer>(&start) {
             Ok(ErrorAnswer { message }) => IpfsError::from_daemon(path, status, message),
             Err(_) => {

@@ -104,8 +104,7 @@ impl Tree {
             link = Some(self.dag.save(folder).await?);
         }
         let root = link.ok_or(Refused("cannot delete root"))?;
-        self.root = root.cid;
-        self.size = Some(root.cumulative_size);
+        (self.root, self.size) = (root.cid, Some(root.cumulative_size));
         Ok(())
     }
 

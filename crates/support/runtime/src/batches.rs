@@ -46,8 +46,7 @@ impl<I: Send + 'static, O: Send + 'static> Batches<I, O> {
     where
         F: Future<Output = Vec<O>> + Send + 'static,
     {
-        let turns = Semaphore::new(at_once);
-        let (waiting, open, peak, arrived) = Default::default();
+        let (turns, (waiting, open, peak, arrived)) = (Semaphore::new(at_once), Default::default());
         Arc::new(Self {
             waiting,
             turns,
@@ -114,8 +113,7 @@ mod tests {
                 sleep(10 * milli).await;
                 vec![items.len(); items.len()]
             });
-            let began = tokio::time::Instant::now();
-            let mut all = tokio::task::JoinSet::new();
+            let (began, mut all) = (tokio::time::Instant::now(), tokio::task::JoinSet::new());
             for (client, batches) in (0..clients).zip(std::iter::repeat(batches)) {
                 all.spawn(async move {
                     let mut largest = None;

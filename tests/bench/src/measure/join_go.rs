@@ -48,8 +48,7 @@ struct Task {
 pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let Some(ours) = stage.ours.filter(|_| stage.suite.side == Side::Go) else { return Ok(()) };
     let settings = stage.settings;
-    let held = settings.held();
-    let chained = settings.chained();
+    let (held, chained) = (settings.held(), settings.chained());
     for task in [
         Task {
             blocks: Blocks::Batched,
@@ -98,8 +97,7 @@ async fn join(stage: &Stage<'_>, ours: &Suite, results: &mut Results, task: &Tas
         }
     }
     let of = |side| median(rates.get(&side).map_or(&[], Vec::as_slice));
-    let go = of(Side::Go)?;
-    let own = of(Side::Ours)?;
+    let (go, own) = (of(Side::Go)?, of(Side::Ours)?);
     results.record(Side::Go, task.rate, go);
     results.record(Side::Ours, task.rate, own);
     results.record(Side::Ours, task.ratio, own / go);
@@ -144,8 +142,7 @@ impl Scene<'_> {
         holder: &Peer,
         results: &mut Results,
     ) -> Result<(RunningPeer, f64)> {
-        let count = self.count;
-        let mut left = TRIES;
+        let (count, mut left) = (self.count, TRIES);
         loop {
             let (peer, stub) = self.cluster.peer_of(suite, &[holder], self.stage.settings.delay).await?;
             let mut daemon = peer.start()?;
@@ -208,9 +205,7 @@ pub(super) async fn kills(stage: &Stage<'_>, results: &mut Results) -> Result<()
     // The average number of pins to fetch between kills, chosen to spread the kills over the whole sync.
     let step = count / u64::from(settings.kills() + 1);
     let mut dice = Dice::new(settings.seed);
-    let mut kills = 0;
-    let mut behind = 0;
-    let mut known = 0;
+    let (mut kills, mut behind, mut known) = (0, 0, 0);
     let began = Instant::now();
     let mut daemon = peer.start_and_wait().await?;
     while kills < settings.kills() {

@@ -57,8 +57,7 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 
 async fn quiet(pid: u32) -> Result<u64> {
     let began = Instant::now();
-    let mut last = procfs::write_bytes(pid)?;
-    let mut changed = Instant::now();
+    let (mut last, mut changed) = (procfs::write_bytes(pid)?, Instant::now());
     while changed.elapsed() < QUIET {
         if began.elapsed() > QUIET_LIMIT {
             bail!(
@@ -70,8 +69,7 @@ async fn quiet(pid: u32) -> Result<u64> {
         tokio::time::sleep(Duration::from_millis(250)).await;
         let now = procfs::write_bytes(pid)?;
         if now != last {
-            last = now;
-            changed = Instant::now();
+            (last, changed) = (now, Instant::now());
         }
     }
     Ok(last)

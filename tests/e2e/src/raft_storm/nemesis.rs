@@ -52,8 +52,7 @@ impl<'a> Nemesis<'a> {
     /// # Errors
     /// When a peer exits on its own, or a fault cannot be injected.
     pub(super) fn run(mut self, summary: &mut StormSummary) -> Result<()> {
-        let mut kills = self.options.kills;
-        let mut partitions = self.options.partitions;
+        let (mut kills, mut partitions) = (self.options.kills, self.options.partitions);
         while kills + partitions > 0 {
             self.pause(50, 1000)?;
             // A run must time at least one election. Until it has, only kill leaders whose followers can elect a

@@ -1,5 +1,7 @@
-//! Rolling upgrades from the programs of the previous release.
+//! Rolling upgrades from the programs of earlier releases.
 
+mod history;
 mod shards;
+mod tables;
 mod tenants;
 mod volunteers;

@@ -159,9 +159,7 @@ pub(super) fn is_among<'a>(block: &LongCid, blocks: impl IntoIterator<Item = &'a
 
 impl PinPromise {
     pub(super) fn of_upload(dag: Vec<LongCid>) -> Self {
-        let due = Due::Present;
-        let blocks = Blocks::Owed;
-        let changed = Instant::now();
+        let (due, blocks, changed) = (Due::Present, Blocks::Owed, Instant::now());
         Self {
             due,
             blocks,
@@ -175,8 +173,6 @@ impl PinPromise {
     }
 
     pub(super) fn give_up(&mut self) {
-        self.due = Due::Either;
-        self.blocks = Blocks::NotOwed;
-        self.is_in_doubt = true;
+        (self.due, self.blocks, self.is_in_doubt) = (Due::Either, Blocks::NotOwed, true);
     }
 }

@@ -23,8 +23,7 @@ impl<D> Cluster<D> {
     ) -> Result<Vec<T>> {
         let began = Instant::now();
         loop {
-            let mut views = Vec::new();
-            let mut errors = String::new();
+            let (mut views, mut errors) = (Vec::new(), String::new());
             for member in self.running() {
                 match look(member).await {
                     Ok(view) => views.push(view),

@@ -28,8 +28,7 @@ pub(super) struct Keyring<'a> {
 
 impl<'a> Keyring<'a> {
     pub(super) fn of(request: &'a Request) -> Result<Self, CallError> {
-        let cluster = &*request.service.cluster;
-        let by = caller(&request.head);
+        let (cluster, by) = (&*request.service.cluster, caller(&request.head));
         Ok(Self {
             audit: &**cluster.audit()?,
             names: &**cluster.names()?,

@@ -114,8 +114,7 @@ impl RaftNode {
             };
             self.attempt(&instance, leader, ProposalBytes(tables_entry(&change).into()), until).await;
             if self.read_barrier(self.barrier_wait()).await.is_ok() {
-                let store = self.store.clone();
-                let change = change.clone();
+                let (store, change) = (self.store.clone(), change.clone());
                 let is_stored =
                     cluster_runtime::blocking(move || change.is_stored(&*store.snapshot()?)).await;
                 if matches!(is_stored, Ok(Ok(true))) {

@@ -54,8 +54,7 @@ impl Reservations {
         owner: Owner,
         quota: Quota,
     ) -> Box<dyn Reservation> {
-        let upload = Arc::new(owner.clone());
-        let mut uploads = self.uploads.lock();
+        let (upload, mut uploads) = (Arc::new(owner.clone()), self.uploads.lock());
         uploads.retain(|other| other.strong_count() > 0);
         uploads.push(Arc::downgrade(&upload));
         Box::new(Reserved {
@@ -92,8 +91,7 @@ impl Reservation for Reserved {
                 *reserved -= std::mem::take(&mut self.bytes);
                 return Err(refusal.into());
             }
-            *reserved += bytes;
-            self.bytes += bytes;
+            (*reserved, self.bytes) = (*reserved + bytes, self.bytes + bytes);
             Ok(())
         })
     }

@@ -34,9 +34,8 @@ impl NameService {
         &self,
         owner: Option<Owner>,
     ) -> BoxStream<'static, Result<Vec<NameReport>, ApiError>> {
-        let this = self.clone();
-        let domains = self.domains_by_key();
-        let mut cursor = read::names_of(owner.as_ref());
+        let (this, domains, mut cursor) =
+            (self.clone(), self.domains_by_key(), read::names_of(owner.as_ref()));
         pages::stream(move || {
             if cursor.is_done() {
                 return Ok(None);
@@ -67,9 +66,7 @@ impl NameService {
         domains: &DomainsByKey,
     ) -> Result<NameReport, ApiError> {
         let record = stored_record(view, &name)?;
-        let address = address(&name);
-        let mut called = name.label.to_string();
-        let mut sizes = BTreeMap::new();
+        let (address, mut called, mut sizes) = (address(&name), name.label.to_string(), BTreeMap::new());
         for (cid, request) in name.claims() {
             let own = claims::read::on(view, &PinKey::from_cid(&cid), Some(&name.owner))?;
             let Some(claim) = own.iter().find(|claim| claim.request == request) else { continue };

@@ -166,8 +166,7 @@ impl GoRepair {
                 return Some((progress, SETTLE));
             }
         };
-        let lacks = seen.lacks;
-        let keeps = seen.kept.len();
+        let (lacks, keeps) = (seen.lacks, seen.kept.len());
         match Step::after(&seen, &progress) {
             Step::Same => {
                 if progress.before.is_some_and(|before| before.lasting(None) > 0) {

@@ -61,9 +61,7 @@ impl RecentPins {
             mismatches: 0,
             republished: false,
         });
-        pin.last = now;
-        pin.mismatches = 0;
-        pin.republished = false;
+        (pin.last, pin.mismatches, pin.republished) = (now, 0, false);
         *if removal { &mut pin.removed } else { &mut pin.added } = Some(now);
     }
 
@@ -112,8 +110,7 @@ impl GoRepair {
                 let mut go_peers = self.roster.members();
                 go_peers.retain(|peer| self.is_trusted_go_peer(peer));
                 if go_peers.is_empty() || newest - seen.min(newest) > MAX_BATCHES || !self.has_lowest_id() {
-                    seen = newest;
-                    pins = RecentPins::default();
+                    (seen, pins) = (newest, RecentPins::default());
                     continue;
                 }
                 while seen < newest {
@@ -170,8 +167,7 @@ impl GoRepair {
             pins.0.remove(&key);
             return;
         }
-        pin.republished = true;
-        pin.mismatches = 0;
+        (pin.republished, pin.mismatches) = (true, 0);
         match self.consensus.republish(vec![key.clone()]).await {
             Ok(republished) => tracing::warn!(
                 target: "crdt", pin = %key, ?peers, republished,
@@ -191,8 +187,7 @@ impl GoRepair {
         Ok(match ours {
             None => is_theirs,
             Some(pin) => {
-                let theirs_made = theirs.pin.timestamp;
-                let made = pin.timestamp;
+                let (theirs_made, made) = (theirs.pin.timestamp, pin.timestamp);
                 !is_theirs || theirs_made.is_some() && made.is_some() && theirs_made != made
             }
         })

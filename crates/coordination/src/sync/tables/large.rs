@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cluster_core::{
     PeerId,
+    capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError},
     tables::{Audience, Rows, UsesShards, Write, comparing::Scope, stored},
 };
@@ -28,8 +29,7 @@ impl Tables {
 
     /// Waits until the running peers, except volunteers, have those of the stored `rows` that are for them, or are too slow.
     pub(crate) async fn spread(&self, rows: &Rows) {
-        let roster = &self.roster;
-        let public = &rows.clone().open();
+        let (roster, public) = (&self.roster, &rows.clone().open());
         let tell = |peer| async move {
             if roster.is_raft {
                 let scope = if public.is_empty() { Scope::WithPins } else { Scope::Public };
@@ -44,7 +44,12 @@ impl Tables {
             join(self.tell(peer, public.clone()), all).await;
         };
         let mut peers = roster.present();
-        peers.retain(|peer| *peer != roster.local && !roster.is_volunteer(peer) && !roster.is_foreign(peer));
+        peers.retain(|peer| {
+            *peer != roster.local
+                && !roster.is_volunteer(peer)
+                && !roster.is_foreign(peer)
+                && roster.has(peer, Capability::TableSync) != Some(false)
+        });
         stream::iter(peers).for_each_concurrent(ASKED_AT_ONCE, tell).await;
     }
 

@@ -4,6 +4,7 @@ use super::Tables;
 use crate::sync::tables::anti_entropy::Exchanged;
 use cluster_core::{
     PeerId, UnixMillis,
+    capability::Capability,
     ports::cluster_api::ApiError,
     tables::{Change, Retired, comparing::Scope, stored},
 };
@@ -22,8 +23,7 @@ const BACKLOG_INTERVAL: Duration = Duration::from_secs(3);
 impl Tables {
     pub(super) async fn drop_tombstones(&self) {
         let interval = (self.tombstone_age / 2).max(DELAY);
-        let mut has_told = false;
-        let mut has_backlog = false;
+        let (mut has_told, mut has_backlog) = (false, false);
         loop {
             tokio::time::sleep(if has_backlog { interval.min(BACKLOG_INTERVAL) } else { interval }).await;
             // If this fails, the next round tries again.
@@ -58,8 +58,7 @@ impl Tables {
             return Ok(false);
         }
         let is_safe = match roster.is_raft {
-            // Every member applies the log in the same order.
-            true => true,
+            true => writers.iter().all(|member| roster.has(member, Capability::TableSync) == Some(true)),
             // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
             // has written until then.
             false => {
@@ -74,7 +73,7 @@ impl Tables {
                 tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
             }
         } else if !*has_told {
-            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away");
+            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
         }
         *has_told = !is_safe;
         Ok(is_safe && !due_floors(authors).await?.is_empty())

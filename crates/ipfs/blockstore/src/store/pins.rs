@@ -54,8 +54,7 @@ impl BlockStore {
         cancel: &Cancel,
         durability: Durability,
     ) -> Result<()> {
-        let wanted = NodePin::unfinished(cid, depth);
-        let uploads = self.uploads_of(&lengthen(&cid))?;
+        let (wanted, uploads) = (NodePin::unfinished(cid, depth), self.uploads_of(&lengthen(&cid))?);
         if uploads.is_empty() && self.pin_status(&cid)? == wanted.status {
             return Ok(());
         }

@@ -158,12 +158,10 @@ impl InFlight {
         if bytes == 0 {
             return;
         }
-        let mut state = self.stats.0.lock();
-        let took = self.began.elapsed();
+        let (mut state, took) = (self.stats.0.lock(), self.began.elapsed());
         self.sample(&mut state);
         state.fastest = Some(state.fastest.map_or(took, |fastest| fastest.min(took)));
-        state.answered = Some(Instant::now());
-        state.stalled = None;
+        (state.answered, state.stalled) = (Some(Instant::now()), None);
         state.figures.requests += 1;
         state.figures.latency += took;
         state.figures.bytes += bytes as u64;
@@ -180,8 +178,7 @@ impl InFlight {
     }
 
     fn sample(&self, state: &mut State) {
-        let latency = &mut state.latencies[self.priority as usize];
-        let took = self.began.elapsed();
+        let (latency, took) = (&mut state.latencies[self.priority as usize], self.began.elapsed());
         *latency = Some(latency.map_or(took, |before| (3 * before + took) / 4));
     }
 }

@@ -104,8 +104,7 @@ mod tests {
         ]
         .concat();
         for size in 1..=bytes.len() {
-            let mut frames = Frames::default();
-            let mut closed = Vec::new();
+            let (mut frames, mut closed) = (Frames::default(), Vec::new());
             for piece in bytes.chunks(size) {
                 frames.advance(piece, |header| closed.extend(header.closed_stream()));
             }

@@ -28,12 +28,10 @@ impl Meter {
 
     pub(crate) fn read(&self) -> Traffic {
         let (then, before, rates) = &mut *self.sample.lock();
-        let totals = self.bytes.totals();
-        let span = then.elapsed().as_secs_f64();
+        let (totals, span) = (self.bytes.totals(), then.elapsed().as_secs_f64());
         if span >= SHORTEST_SPAN {
             *rates = [0, 1].map(|way| (totals[way] - before[way]) as f64 / span);
-            *then = Instant::now();
-            *before = totals;
+            (*then, *before) = (Instant::now(), totals);
         }
         Traffic { received: totals[0], sent: totals[1], rate_received: rates[0], rate_sent: rates[1] }
     }

@@ -26,8 +26,7 @@ type Resolving = dns::tokio::Transport<SharedTcp>;
 impl Default for NamedTcp {
     fn default() -> Self {
         let tcp = SharedTcp::default();
-        let config = dns::ResolverConfig::default();
-        let options = dns::ResolverOpts::default();
+        let (config, options) = (dns::ResolverConfig::default(), dns::ResolverOpts::default());
         Self { plain: Resolving::custom(tcp.clone(), config, options), tcp }
     }
 }

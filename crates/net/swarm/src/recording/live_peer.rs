@@ -66,8 +66,7 @@ impl LivePeer {
         listen: Multiaddr,
         local: FakePeer,
     ) -> Self {
-        let tasks = Tasks::new();
-        let tape = Tape::default();
+        let (tasks, tape) = (Tasks::new(), Tape::default());
         let own = keypair.public().to_peer_id();
         let opener = Arc::new(TapedOpener { tape: tape.clone(), host: OnceLock::new() });
         let blocks = Arc::<Store>::default();

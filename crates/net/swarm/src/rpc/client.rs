@@ -33,9 +33,7 @@ impl RpcClient {
 
 impl Rpc for RpcClient {
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
-        let opener = self.opener.clone();
-        let batches = self.batches.clone();
-        let spares = self.spares.clone();
+        let (opener, batches, spares) = (self.opener.clone(), self.batches.clone(), self.spares.clone());
         Arc::new(RemotePeer { opener, peer, is_local: peer == self.local, batches, spares })
     }
 }

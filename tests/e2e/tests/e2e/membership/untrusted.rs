@@ -108,8 +108,7 @@ impl Scene {
                 let peer = metric.peer.to_string();
                 // Omit the timestamps, which change with every broadcast of a metric.
                 if ids.contains(&peer.as_str()) {
-                    let value = &metric.value;
-                    let weight = metric.weight;
+                    let (value, weight) = (&metric.value, metric.weight);
                     reported.metrics.push(format!("{name} {peer} {value} {weight} {}", metric.valid));
                 }
             }

@@ -81,10 +81,7 @@ fn holder_for(kind: StateKind, procedure: Procedure) -> Holder {
 }
 
 fn check_column(scene: &mut Scene, holder: Holder) {
-    let procedure = scene.procedure;
-    let mut kept = Vec::new();
-    let mut named = Vec::new();
-    let mut texts = Vec::new();
+    let (procedure, mut kept, mut named, mut texts) = (scene.procedure, Vec::new(), Vec::new(), Vec::new());
     for kind in StateKind::ALL {
         let tried_on = holder_for(kind, procedure);
         match expected(kind, procedure) {

@@ -178,8 +178,7 @@ impl Game {
         };
         let peers = &self.cluster.members;
         let requests = operations.iter().map(|(number, operation)| async move {
-            let peer = &peers[*number];
-            let cid = &operation.cid;
+            let (peer, cid) = (&peers[*number], &operation.cid);
             match &operation.name {
                 Some(name) => {
                     let factor = operation.factor;

@@ -91,6 +91,7 @@ fn kinds_and_policies_match_the_reference() {
         unlisted,
         [
             &Method::ClusterAsk,
+            &Method::ClusterExchangeFacts,
             &Method::ClusterHoldings,
             &Method::TrackerConfirm,
             &Method::TrackerStatusAllAfter,

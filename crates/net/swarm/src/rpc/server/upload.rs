@@ -9,7 +9,10 @@ use crate::rpc::{
     response::{ErrorType, write_failure, write_success},
     wire::Wire,
 };
-use cluster_core::ports::{content::UploadMessage, rpc::CallError};
+use cluster_core::{
+    ports::{content::UploadMessage, rpc::CallError},
+    upload_notice::root_in_notice,
+};
 use futures_util::{
     StreamExt,
     future::{Either, select},
@@ -38,8 +41,7 @@ enum End {
 impl RpcServer {
     /// Passes the messages to the local peer. On success, the stream ends without a further reply.
     pub(super) async fn take_upload(&self, method: Method, stream: &mut CallStream) -> io::Result<()> {
-        let id = method.service_id();
-        let mut answer = Encoder::default();
+        let (id, mut answer) = (method.service_id(), Encoder::default());
         if method == Method::UploadSession {
             write_success(&mut answer, &id);
             ().write(&mut answer);
@@ -88,8 +90,12 @@ async fn read_messages(stream: &mut CallStream, sender: mpsc::Sender<UploadMessa
             Err(ReadError::Broken(error)) => return Err(End::Broken(error)),
             Err(error) => return Err(End::Bad(error.to_string())),
         };
-        let message = UploadMessage::read(value).map_err(|error| End::Bad(error.to_string()))?;
-
+        let mut message = UploadMessage::read(value).map_err(|error| End::Bad(error.to_string()))?;
+        if let UploadMessage::Block(block) = &message
+            && let Some(cid) = root_in_notice(&block.cid)
+        {
+            message = UploadMessage::Root { cid, is_partial: true };
+        }
         match timeout(BLOCK_LIMIT, sender.send(message)).await {
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Ok(()),

@@ -39,8 +39,7 @@ fn a_short_stop_moves_nothing(fleet: &mut Cluster) {
 }
 
 fn a_drain_keeps_every_minimum(fleet: &mut Cluster) {
-    let drained = fleet.id(1).to_owned();
-    let began = Instant::now();
+    let (drained, began) = (fleet.id(1).to_owned(), Instant::now());
     thread::scope(|threads| {
         let drain = threads.spawn(|| fleet.ctl(&["peers", "drain", "--wait", &drained]));
         while !drain.is_finished() {
@@ -70,8 +69,7 @@ fn a_rebalance_evens_the_fills(fleet: &mut Cluster) {
     let pinned_there = fleet.add(5, 2, &[2]);
     fleet.add_peer(Node, &[WATCHFUL[0], ("CLUSTER_EMBEDDED_STORAGEMAX", "5GB")]).unwrap();
     fleet.until_whole("");
-    let before = fleet.allocations();
-    let began = Instant::now();
+    let (before, began) = (fleet.allocations(), Instant::now());
     let plan: RebalancePlan =
         serde_json::from_str(&fleet.ctl(&["--enc", "json", "rebalance", "--dry-run"])).unwrap();
     assert_eq!(fleet.allocations(), before);
@@ -106,8 +104,7 @@ fn a_lost_peer_is_replaced(fleet: &mut Cluster) {
     // The one that is to be lost starts first, so that it is most likely the one that plans.
     fleet.members.iter_mut().rev().for_each(|peer| peer.peer.start().unwrap());
     fleet.until_whole("");
-    let lost = fleet.id(5).to_owned();
-    let began = Instant::now();
+    let (lost, began) = (fleet.id(5).to_owned(), Instant::now());
     fleet.members[5].peer.kill().unwrap();
     fleet.until_whole(&lost);
     println!("whole again {:.1?} after the kill", began.elapsed());
