@@ -30,7 +30,10 @@ pub(crate) async fn for_each<T: Display>(
     items: &[T],
     request: impl AsyncFn(&Client, &T) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let (mut done, mut failed, mut fatal, is_stopped) = (0, 0, None, Cell::new(false));
+    let mut done = 0;
+    let mut failed = 0;
+    let mut fatal = None;
+    let is_stopped = Cell::new(false);
     let mut server_errors_in_a_row = 0;
     // The requests in flight are awaited also after a fatal error, so that the counts are right.
     let mut outcomes = stream::iter(items)

@@ -52,8 +52,8 @@ fn parse_one(text: &str) -> Result<(Host, Option<(bool, String)>), Failure> {
     let url = url.filter(|url| has_scheme || url.path().len() <= 1);
     let url =
         url.ok_or_else(|| failed("expected a URL such as https://cluster.example, or a multiaddress"))?;
-    let (name, port) =
-        (url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or(USUAL_PORT));
+    let name = url.host_str().unwrap_or_default();
+    let port = url.port_or_known_default().unwrap_or(USUAL_PORT);
     let host = match name.trim_matches(['[', ']']).parse::<IpAddr>() {
         Ok(ip) => Host::Tcp(SocketAddr::new(ip, port)),
         Err(_) => Host::Dns { name: name.to_owned(), port, family: Family::Any },

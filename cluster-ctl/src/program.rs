@@ -37,7 +37,7 @@ const FLAGS_OF_GO: FlagsOfGo = &[
 
 /// Builds the command-line parser. `called_as` is `argv[0]`.
 pub(crate) fn program(called_as: &str) -> Program {
-    Program::new(Cli::command().version(env!("CARGO_PKG_VERSION")), called_as, NAMES, DESCRIPTION)
+    Program::new(Cli::command().version(cluster_cli::GO_CLUSTER_VERSION), called_as, NAMES, DESCRIPTION)
         .with_sections(SECTIONS)
         .with_flags_of_go(FLAGS_OF_GO)
 }

@@ -171,7 +171,8 @@ impl UploadMeter {
     }
 
     pub(crate) fn summary(&self) -> String {
-        let (sent, handled) = (self.sent(), self.handled());
+        let sent = self.sent();
+        let handled = self.handled();
         format!("{} sent, {} already there", si_size(sent), si_size(handled.saturating_sub(sent)))
     }
 }

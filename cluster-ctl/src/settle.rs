@@ -111,8 +111,8 @@ pub(crate) async fn wait_for(
     let wanted = WaitFor { limit: usize::try_from(limit).unwrap_or(0), ..wanted };
     let Session { client, output } = session;
     // Only a person gets to see the activity.
-    let (client, mut shown_errors) =
-        (if stderr().is_terminal() { client.verbose() } else { client.clone() }, BTreeSet::new());
+    let client = if stderr().is_terminal() { client.verbose() } else { client.clone() };
+    let mut shown_errors = BTreeSet::new();
     let waiting = client.wait_with_activity(&wanted, |progress, activity| {
         for (peer, one) in activity.iter().filter(|(_, one)| !one.last_error.is_empty()) {
             let line = format!("{}: {}", name_in(progress.info, peer), one.last_error);

@@ -42,7 +42,8 @@ pub(crate) fn check_factor(session: &mut Session, replication_min: i32) {
 
 /// Formats `24 shards, 150 MiB, 22 with their minimum of copies`.
 pub(crate) fn summary(shards: &ShardSummary) -> String {
-    let (count, bytes) = (amount(shards.total, ("shard", "shards")), BinaryBytes(shards.bytes));
+    let count = amount(shards.total, ("shard", "shards"));
+    let bytes = BinaryBytes(shards.bytes);
     match shards {
         _ if shards.splitting => format!("being cut into shards: {count} so far, {bytes}"),
         _ if shards.complete < shards.total => {
@@ -59,7 +60,8 @@ impl Text for Shard {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         let Self { cid, kind, size, holders, pinned, .. } = self;
         let peers = Vec::from_iter(holders.iter().map(PeerText::as_str)).join(" ");
-        let (size, copies) = (BinaryBytes(*size), pinned.len());
+        let size = BinaryBytes(*size);
+        let copies = pinned.len();
         writeln!(out, "{cid} | {} | {size} | Copies: {copies} | Allocations: [{peers}]", kind.to_uppercase())
     }
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 /// Run follower peers of IPFS Clusters.
 #[derive(Parser)]
-#[command(disable_version_flag = true, version = env!("CARGO_PKG_VERSION"))]
+#[command(disable_version_flag = true, version = cluster_cli::GO_CLUSTER_VERSION)]
 #[command(after_help = "archive run --ipfs embedded --storage-max 50GB --init -\n\
     archive list")]
 pub(crate) struct Arguments {

@@ -88,7 +88,6 @@ impl Api {
         )
     }
 
-    /// Returns `None` also for a release before 0.5.0.
     pub(crate) async fn health(&self) -> Option<cluster_client::api_types::FollowerHealth> {
         self.client(Some(ANSWER_LIMIT)).await.ok()?.follower_health().await.ok()
     }

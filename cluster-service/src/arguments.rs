@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 /// Run an IPFS Cluster peer.
 #[derive(Debug, Parser)]
-#[command(disable_version_flag = true, version = env!("CARGO_PKG_VERSION"))]
+#[command(disable_version_flag = true, version = cluster_cli::GO_CLUSTER_VERSION)]
 #[command(after_help = "init --ipfs embedded\n\
     daemon\n\
     --config /srv/cluster doctor")]
@@ -335,7 +335,8 @@ impl InitArguments {
             source_url,
         } = self;
         let format = format.unwrap_or_else(|| default_format.to_owned());
-        let (random_ports, disks) = (randomports, disks.into_iter().flat_map(|list| list.0).collect());
+        let random_ports = randomports;
+        let disks = disks.into_iter().flat_map(|list| list.0).collect();
         Command::Init(Box::new(InitOptions {
             base,
             consensus,

@@ -23,7 +23,7 @@ fn main() -> ExitCode {
     };
     match parsed {
         Parsed::Version => {
-            say!("{}", env!("CARGO_PKG_VERSION"));
+            say!("{}", cluster_cli::GO_CLUSTER_VERSION);
             // Scripts for Go IPFS Cluster read the standard output, so this program's own version stays out of it.
             eprintln!("ipfs-cluster-rs {} ({})", cluster_cli::SUITE_VERSION, env!("BUILT_COMMIT"));
             ExitCode::SUCCESS

@@ -115,7 +115,8 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     };
     let Uploaded { answer, root: imported, meter } =
         Box::pin(upload.run(&session.client, &output, &adding)).await?;
-    let (mut printer, root) = (adding.printer.into_inner(), answer.cid.clone());
+    let mut printer = adding.printer.into_inner();
+    let root = answer.cid.clone();
     let has_summary = imported.is_some() || args.transfer.full;
     if let Some(AddedOutput { name, size, bytes, .. }) = imported {
         let size = if options.format == AddFormat::Car { answer.size } else { size };
@@ -168,7 +169,8 @@ impl Command for Adding<'_, '_> {
         };
         let mut root = None;
         while let Some(line) = lines.next().await {
-            let (mut line, mut printer) = (line?, self.printer.borrow_mut());
+            let mut line = line?;
+            let mut printer = self.printer.borrow_mut();
             report_kept(&mut printer.output.borrow_mut(), &mut line);
             if line.cid.is_defined() {
                 root = (!line.name.contains('/')).then(|| line.clone());
@@ -179,7 +181,7 @@ impl Command for Adding<'_, '_> {
                 printer.on_admitted(allocations)?;
             }
         }
-        // Go peers and older releases report a late error only in a trailer, which a reverse proxy may drop.
+        // Go peers report a late error only in a trailer, which a reverse proxy may drop.
         root.ok_or_else(|| {
             Failure::client("reading the answer", "it ends before the root: the add has failed")
         })

@@ -59,7 +59,8 @@ impl Text for AuditEntry {
         } else {
             format!(" {} | {} | {}", self.cid, self.name, self.detail)
         };
-        let (time, Self { action, peername, peer, .. }) = (self.time.date_and_time(), self);
+        let time = self.time.date_and_time();
+        let Self { action, peername, peer, .. } = self;
         writeln!(out, "{time} | {by} | {action}{pin} | via {peername} ({peer})")
     }
 

@@ -203,8 +203,8 @@ fn coverage(all: &Followers) -> impl Iterator<Item = String> {
     let counts = ["0", "1", "2", "3 or more"].into_iter().zip(all.coverage);
     let lines = counts.map(|(copies, pins)| format!("  > {copies:<9} : {}", part(all, pins)));
     let roots = all.roots.iter().map(|RootCoverage { cid, name, shards, held, estimated, .. }| {
-        let (about, percent) =
-            (if *estimated { "about " } else { "" }, 100.0 * *held as f64 / (*shards).max(1) as f64);
+        let about = if *estimated { "about " } else { "" };
+        let percent = 100.0 * *held as f64 / (*shards).max(1) as f64;
         format!("  > {cid} | {name} | {about}{held} of {shards} shards ({percent:.1} %)")
     });
     let roots_title =

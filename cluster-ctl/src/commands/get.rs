@@ -113,7 +113,8 @@ async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> R
         _ => parse_cid(root),
     };
     let root = cid_format::lengthen(&root.map_err(failed)?);
-    let (count, output) = (output.progress().count_download(), RefCell::new(output));
+    let count = output.progress().count_download();
+    let output = RefCell::new(output);
     let note = &|line: &str| output.borrow_mut().note(&line);
     let blocks = Blocks::new(client, root, Retry::new(args.retry_for, note), count);
     let target = resolve(&blocks, root, &below.join("/")).await?;
@@ -175,7 +176,8 @@ async fn fetch<'a>(
     if !args.force {
         plan.check_space(staging.bytes())?;
     }
-    let (journal, mut tree) = (staging.journal()?, Tree::default());
+    let journal = staging.journal()?;
+    let mut tree = Tree::default();
     match &entries[..] {
         [files::Entry { cid, staged, path }] if args.car => {
             let mut file = StagedFile::new(staged, staged.symlink_metadata().is_ok());
@@ -190,7 +192,8 @@ async fn fetch<'a>(
 }
 
 async fn resolve(blocks: &Blocks<'_>, root: LongCid, path: &str) -> Result<LongCid, Failure> {
-    let (mut resolver, mut at) = (Resolver::new(&root, path), root);
+    let mut resolver = Resolver::new(&root, path);
+    let mut at = root;
     loop {
         match resolver.step().map_err(failed)? {
             Step::Need(cid) => resolver.supply(blocks.get(cid).await?).map_err(failed)?,

@@ -151,7 +151,8 @@ fn expiry_of(metric: &Metric) -> Timestamp {
 
 impl Text for Metric {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (value, expires) = (value_of(self), relative(self.expire / NANOS, now()));
+        let value = value_of(self);
+        let expires = relative(self.expire / NANOS, now());
         writeln!(out, "{} | {}: {value} | Expires in: {expires}", self.peer, self.name)
     }
 

@@ -20,7 +20,7 @@ use std::io::{self, Write};
 pub(crate) enum HistoryCommand {
     /// Drop the old blocks and tombstones on all peers, while they run
     ///
-    /// No pin changes. This cannot be undone: Go peers and earlier releases cannot join afterwards.
+    /// No pin changes. This cannot be undone: Go peers cannot join afterwards.
     #[command(after_help = "history prune --dry-run\n\
         history prune --wait")]
     Prune {
@@ -58,7 +58,8 @@ pub(super) async fn history(session: &mut Session, command: Option<HistoryComman
 const NAMED: usize = 5;
 
 fn kept(history: &History) -> String {
-    let (blocks, bytes) = (amount(history.blocks, ("block", "blocks")), BinaryBytes(history.block_bytes));
+    let blocks = amount(history.blocks, ("block", "blocks"));
+    let bytes = BinaryBytes(history.block_bytes);
     format!("{blocks} ({bytes}) and {}", amount(history.tombstones, ("tombstone", "tombstones")))
 }
 

@@ -218,7 +218,8 @@ async fn confirm_drop(session: &mut Session, which: &WhichName, keep: u64) -> Re
 }
 
 async fn edit(session: &mut Session, which: &WhichName, settings: &NameSettings) -> Result<(), Failure> {
-    let (names, refuse) = (names_of(session, which), |why| Err(Failure::client("editing the name", why)));
+    let names = names_of(session, which);
+    let refuse = |why| Err(Failure::client("editing the name", why));
     let name = match followed(which)? {
         _ if *settings == NameSettings::default() => {
             return refuse("nothing to change: give a flag such as --keep");

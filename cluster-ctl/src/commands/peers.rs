@@ -194,8 +194,9 @@ impl Text for ListedPeer<'_> {
 }
 
 async fn list_all(Session { client, output }: &mut Session) -> Result<(), Failure> {
-    // Go peers, earlier releases and tenants get no report.
-    let (report, mut all) = (client.trust().await.unwrap_or_default(), client.all_peers().await?);
+    // Go peers and tenants get no report.
+    let report = client.trust().await.unwrap_or_default();
+    let mut all = client.all_peers().await?;
     while let Some(id) = all.next().await.transpose()? {
         output.object(&ListedPeer { trust: report.peers.iter().find(|trust| trust.peer == id.id), id })?;
     }
@@ -204,7 +205,8 @@ async fn list_all(Session { client, output }: &mut Session) -> Result<(), Failur
 
 /// As in Go, a peer whose ping has expired is not listed, and scripts wait for that. So only a person is told of it.
 async fn list_members(Session { client, output }: &mut Session) -> Result<(), Failure> {
-    let (mut members, mut listed) = (client.peers().await?, Vec::new());
+    let mut members = client.peers().await?;
+    let mut listed = Vec::new();
     while let Some(member) = members.next().await.transpose()? {
         listed.push(member.id.clone());
         output.object(&ListedPeer { id: member, trust: None })?;
@@ -282,7 +284,8 @@ const SILENCE: Duration = Duration::from_secs(30);
 
 async fn drain(session: &mut Session, peer: &PeerId, wait: bool) -> Result<(), Failure> {
     session.client.drain(peer).await?;
-    let (mut waiting, mut answered) = (Waiting::new(), None);
+    let mut waiting = Waiting::new();
+    let mut answered = None;
     loop {
         let drain = waiting.poll(async || session.client.drain_progress(peer).await).await?;
         if !drain.draining {

@@ -223,7 +223,8 @@ impl Text for Pin {
             options.name,
             self.kind.name().to_uppercase()
         )?;
-        let (min, max) = (options.replication_factor_min, options.replication_factor_max);
+        let min = options.replication_factor_min;
+        let max = options.replication_factor_max;
         if (min, max) == (-1, -1) {
             write!(out, "Repl. Factor: -1 | Allocations: [everywhere]")?;
         } else {

@@ -63,8 +63,8 @@ pub(super) async fn rebalance(session: &mut Session, args: RebalanceArgs) -> Res
         if !health.rebalancing {
             return Ok(session.output.object(&Fills(&health.peers))?);
         }
-        let (copies, bytes) =
-            (amount(health.moving_copies, ("copy", "copies")), BinaryBytes(health.moving_bytes));
+        let copies = amount(health.moving_copies, ("copy", "copies"));
+        let bytes = BinaryBytes(health.moving_bytes);
         waiting
             .show_and_pause(session, format!("rebalancing: {copies} in flight, {bytes}"), &health.problems)
             .await;

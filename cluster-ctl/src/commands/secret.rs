@@ -19,6 +19,9 @@ pub(crate) enum SecretCommand {
         /// Also give it to all followers, and so to anybody who has the old secret
         #[arg(long)]
         followers: bool,
+        /// Do so although a silent writer is not known to be off. Make sure that it is
+        #[arg(long)]
+        force: bool,
     },
     /// Stop accepting the old secret
     #[command(after_help = "secret retire")]
@@ -41,7 +44,7 @@ pub(crate) enum SecretCommand {
 
 pub(super) async fn secret(session: &mut Session, command: SecretCommand) -> Result<(), Failure> {
     let status = match command {
-        SecretCommand::Rotate { followers } => session.client.rotate_secret(followers).await?,
+        SecretCommand::Rotate { followers, force } => session.client.rotate_secret(followers, force).await?,
         SecretCommand::Retire { force } => session.client.retire_secret(force).await?,
         SecretCommand::Status => session.client.secret_status().await?,
         SecretCommand::Export { file } => {

@@ -68,7 +68,8 @@ pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<()
     if verbose {
         session.client = session.client.verbose();
     }
-    let (scope, search) = (scope(local), search::parse(&search, &filter)?);
+    let scope = scope(local);
+    let search = search::parse(&search, &filter)?;
     if search.is_some() && !cids.is_empty() {
         return Err(Failure::client(
             "reading flags",

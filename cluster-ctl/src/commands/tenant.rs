@@ -180,8 +180,7 @@ pub(super) async fn tenant(session: &mut Session, command: TenantCommand) -> Res
 async fn note_orphans(session: &mut Session, name: &str) -> Option<()> {
     let mut orphans = session.client.orphans().await.ok()?;
     loop {
-        // A peer of 0.4.0 answers with its tenants.
-        let id = orphans.next().await?.ok().filter(|orphan| orphan.created.unix_seconds() <= 0)?.name;
+        let id = orphans.next().await?.ok()?.name;
         if id.starts_with(&format!("{name}@@")) {
             session.output.note(&format!("the files of an earlier {name} are kept as the orphan {id}. `files ls --tenant {id}` shows their roots, and `files take --tenant {name} --root <CID>` gives them to this tenant"));
         }
@@ -234,8 +233,9 @@ impl Text for Tenant {
 
 impl Text for DayUsage {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (Self { tenant, day, pins, .. }, size, all) =
-            (self, si_size(self.bytes), si_size(self.bytes_with_copies));
+        let Self { tenant, day, pins, .. } = self;
+        let size = si_size(self.bytes);
+        let all = si_size(self.bytes_with_copies);
         writeln!(out, "{tenant} | {day} | Pins: {pins} | Size: {size} | With copies: {all}")
     }
 

@@ -59,7 +59,9 @@ pub(crate) enum TokenCommand {
 pub(super) async fn token(session: &mut Session, command: TokenCommand) -> Result<(), Failure> {
     match command {
         TokenCommand::Create { name, tenant, scope, expires } => {
-            let (client, scopes, expires) = (&session.client, scope.join(","), expires.as_deref());
+            let client = &session.client;
+            let scopes = scope.join(",");
+            let expires = expires.as_deref();
             let token = match tenant {
                 Some(tenant) => {
                     let scopes = if scope.is_empty() { "read,pin,unpin" } else { &scopes };

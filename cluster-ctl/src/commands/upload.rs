@@ -201,7 +201,8 @@ impl Content {
         } else {
             Mode::Plain
         };
-        let (cache, has_offers) = (Arc::new(cache), Arc::default());
+        let cache = Arc::new(cache);
+        let has_offers = Arc::default();
         Ok(Upload {
             content,
             cache,
@@ -311,7 +312,8 @@ impl Upload {
                 )
             }
         };
-        let ((batches, to_send), blocked) = (mpsc::channel(BATCHES_AHEAD), Cell::default());
+        let (batches, to_send) = mpsc::channel(BATCHES_AHEAD);
+        let blocked = Cell::default();
         // A later attempt may read for a long time before it has something to send, and needs no connection meanwhile.
         let (sender, body) = Sender::new(form != Form::Changes, self.is_first_attempt, &blocked);
         let work = try_join3(
@@ -335,15 +337,17 @@ impl Upload {
 
     async fn begin_offers(&self, client: &Client) -> Result<Offers, Stop> {
         // Below 2^53, like all numbers of the API.
-        let (upload, is_supported) = (cluster_runtime::random() >> 11, self.has_offers.clone());
-        let (client, is_large) =
-            (client.with_idle_timeout(ANSWER_LIMIT, ANSWER_LIMIT), self.survey.total >= Some(LARGE));
+        let upload = cluster_runtime::random() >> 11;
+        let is_supported = self.has_offers.clone();
+        let client = client.with_idle_timeout(ANSWER_LIMIT, ANSWER_LIMIT);
+        let is_large = self.survey.total >= Some(LARGE);
         let offers = Offers { client, upload, is_supported, is_large, is_sharded: self.content.is_sharded };
         offers.confirm(&self.cache, self.content.base).await.map(|()| offers)
     }
 
     async fn send_plain<C: Command>(&self, command: &C, meter: &UploadMeter) -> Result<C::Answer, Failure> {
-        let (failure, meter) = (Arc::new(OnceLock::new()), meter.clone());
+        let failure = Arc::new(OnceLock::new());
+        let meter = meter.clone();
         let noted = failure.clone();
         let pieces = self.content.read(&Arc::default()).filter_map(move |found| {
             let piece = found.map(Found::into_piece).transpose();
@@ -364,7 +368,8 @@ impl Upload {
         let lookup = Lookup::Offers(self.begin_offers(client).await?);
         let (batches, mut to_count) = mpsc::channel::<batches::Batch>(BATCHES_AHEAD);
         let count = async {
-            let (mut missing, mut recent) = (0, sender::Recent::default());
+            let mut missing = 0;
+            let mut recent = sender::Recent::default();
             while let Some(batch) = to_count.recv().await {
                 let stored =
                     batch.stored.await.map_err(|error| Failure::client("offering blocks", error))??;

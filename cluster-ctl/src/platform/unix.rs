@@ -38,7 +38,8 @@ pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
 
 /// Returns numbers of which one changes when a file does.
 pub(crate) fn change_stamp(found: &Metadata) -> Option<[i64; 6]> {
-    let (inode, size) = (found.ino().cast_signed(), found.size().cast_signed());
+    let inode = found.ino().cast_signed();
+    let size = found.size().cast_signed();
     Some([inode, size, found.mtime(), found.mtime_nsec(), found.ctime(), found.ctime_nsec()])
 }
 

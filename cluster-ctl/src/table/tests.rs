@@ -54,7 +54,8 @@ fn control_characters_stay_text_and_only_states_and_headers_are_styled() {
 
 #[test]
 fn a_long_listing_streams_and_repeats_its_header_only_if_the_columns_change() {
-    let (mut table, mut out) = (Table::new(None, false), Vec::new());
+    let mut table = Table::new(None, false);
+    let mut out = Vec::new();
     (0..PAGE_ROWS).for_each(|_| table.push(pin("a"), &mut out).unwrap());
     assert!(!out.is_empty());
     let headers = |last| {

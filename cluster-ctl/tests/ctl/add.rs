@@ -53,7 +53,8 @@ fn parts(request: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn a_folder_is_sent_as_it_is_on_the_disk() {
-    let (server, folder) = (server().await, folder());
+    let server = server().await;
+    let folder = folder();
     let path = folder.path().join("d");
     let base = format!("--host {} add -r {}", server.host, path.display());
     let run = run(&base).await;
@@ -77,7 +78,8 @@ async fn a_folder_is_sent_as_it_is_on_the_disk() {
 
 #[tokio::test]
 async fn every_rule_of_every_file_counts_or_nothing_is_sent() {
-    let (server, folder) = (server().await, folder());
+    let server = server().await;
+    let folder = folder();
     let [content, first, second] =
         ["d", "first", "second"].map(|name| folder.path().join(name).display().to_string());
     let add = format!(
@@ -104,7 +106,8 @@ async fn every_rule_of_every_file_counts_or_nothing_is_sent() {
 
 #[tokio::test]
 async fn all_options_reach_the_server() {
-    let (server, folder) = (server().await, folder());
+    let server = server().await;
+    let folder = folder();
     let file = folder.path().join("d/a");
     let flags = format!(
         "-n x --rmin 1 --rmax 2 --metadata k=v --allocs {PEER},nonsense --no-pin --local -s rabin --layout trickle --hash blake3 \
@@ -123,7 +126,8 @@ async fn all_options_reach_the_server() {
 
 #[tokio::test]
 async fn the_output_is_that_of_the_go_suite() {
-    let (server, folder) = (server().await, folder());
+    let server = server().await;
+    let folder = folder();
     let file = folder.path().join("d/a");
     for (global, flags, expected) in [
         ("", "-q", format!("{OTHER}\n{CID}\n")),
@@ -176,7 +180,8 @@ async fn standard_input_and_urls_are_added() {
 
 #[tokio::test]
 async fn entries_that_cannot_be_added_are_reported_before_anything_is_sent() {
-    let (server, folder) = (server().await, folder());
+    let server = server().await;
+    let folder = folder();
     let d = folder.path().join("d");
     let add = |flags: String| run(format!("--host {} add {flags}", server.host).leak());
     let plain = add(d.display().to_string()).await;

@@ -50,7 +50,9 @@ impl User {
 
 #[tokio::test]
 async fn credentials_go_only_to_the_host_of_their_context() {
-    let (user, work, home) = (User::new(), peer("work").await, peer("home").await);
+    let user = User::new();
+    let work = peer("work").await;
+    let home = peer("home").await;
     user.run(&format!("context add work --host {work} --with-token"), "hunter2\r\n").await.unwrap();
     user.run(&format!("--host {home} context add home --user ann"), "a:b\n").await.unwrap();
     assert_eq!(fs::metadata(user.file()).unwrap().permissions().mode() & 0o777, 0o600);
@@ -99,7 +101,8 @@ async fn mistakes_are_named_and_store_nothing() {
 
 #[tokio::test]
 async fn a_damaged_file_is_not_quoted_and_does_not_stop_a_script_that_names_its_host() {
-    let (user, work) = (User::new(), peer("work").await);
+    let user = User::new();
+    let work = peer("work").await;
     user.ok(&format!("context add work --host {work}")).await;
     fs::write(user.file(), "[contexts.work]\ntoken = hunter2\n").unwrap();
     let said = user.run("--context work version", "").await.unwrap_err();
@@ -109,7 +112,8 @@ async fn a_damaged_file_is_not_quoted_and_does_not_stop_a_script_that_names_its_
 
 #[tokio::test]
 async fn an_unknown_key_is_an_error() {
-    let (user, work) = (User::new(), peer("work").await);
+    let user = User::new();
+    let work = peer("work").await;
     user.ok(&format!("context add work --host {work}")).await;
     let stored = fs::read_to_string(user.file()).unwrap();
     for text in [format!("current-context = \"work\"\n{stored}"), format!("{stored}basic-auth = \"a:b\"\n")] {

@@ -68,7 +68,8 @@ async fn a_read_error_aborts_the_upload() {
 
 #[tokio::test]
 async fn mistakes_are_refused_before_any_request() {
-    let (server, site) = (FakeServer::start([]).await, tempfile::tempdir().unwrap());
+    let server = FakeServer::start([]).await;
+    let site = tempfile::tempdir().unwrap();
     fs::create_dir(site.path().join("assets")).unwrap();
     fs::write(site.path().join(".gitkeep"), "").unwrap();
     for line in [

@@ -80,7 +80,8 @@ fn a_second_init_needs_a_confirmation_and_keeps_the_identity() {
     let (_parent, base) = new_base();
     run(&base, &["init"], &[], "");
     let read = |name: &str| fs::read_to_string(base.join(name)).unwrap();
-    let (config, identity) = (read("service.toml"), read("identity.json"));
+    let config = read("service.toml");
+    let identity = read("identity.json");
 
     let no = run(&base, &["init"], &[], "n\n");
     assert!(no.status.success());
@@ -405,11 +406,7 @@ fn names_versions_and_help_are_the_expected_ones() {
     );
     assert_eq!(text(&plain(&["-v"]).stdout), "cluster-service version 1.1.6\n");
     assert_eq!(text(&plain(&["version"]).stdout), "1.1.6\n");
-    let own = format!(
-        "ipfs-cluster-rs {} ({})\n",
-        include_str!("../../suite-version").trim(),
-        env!("BUILT_COMMIT")
-    );
+    let own = format!("ipfs-cluster-rs {} ({})\n", env!("CARGO_PKG_VERSION"), env!("BUILT_COMMIT"));
     assert_eq!(text(&plain(&["version"]).stderr), own);
     let folder = tempfile::tempdir().unwrap();
     let other = folder.path().join("ipfs-cluster-service");

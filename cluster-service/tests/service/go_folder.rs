@@ -75,7 +75,8 @@ fn go_name(folder: &Path) -> PathBuf {
 #[test]
 fn called_by_the_name_of_gos_program_init_writes_gos_file() {
     let folder = tempfile::tempdir().unwrap();
-    let (program, base) = (go_name(folder.path()), folder.path().join("peer"));
+    let program = go_name(folder.path());
+    let base = folder.path().join("peer");
     let run = |program: &Path, arguments: &[&str]| {
         let variables = [("IPFS_CLUSTER_PATH", base.to_str().unwrap()), ("CLUSTER_PEERNAME", "named")];
         run_as(program, arguments, &variables, "")

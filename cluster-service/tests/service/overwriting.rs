@@ -39,10 +39,8 @@ fn a_password_changes_only_the_password() {
         let said =
             ok(&base, &format!("init --credentials-file - {flags}"), &[], &format!("ann:5ec5ec{number}"));
         assert!(said.contains("service.toml.old"), "{said}");
-        let (after, line) = (
-            read(&base, "service.toml"),
-            format!("basic_auth_credentials = {{ \"ann\" = \"5ec5ec{number}\" }}\r\n"),
-        );
+        let after = read(&base, "service.toml");
+        let line = format!("basic_auth_credentials = {{ \"ann\" = \"5ec5ec{number}\" }}\r\n");
         assert_eq!((after.matches(&line).count(), after.replace(&line, "")), (3, before.clone()));
     }
     assert_eq!(read(&base, "peerstore"), "/dnsaddr/cluster.example\n");
@@ -120,7 +118,8 @@ fn every_overwritten_version_stays_in_a_private_copy() {
         assert!(!ok(&base, "init -f", &[("CLUSTER_SECRET", SECRET)], "").contains(".old"));
     }
     assert!(ok(&base, "init", &[], "n\n").contains("cluster secret"));
-    let (folder, mut versions) = (base.display(), Vec::new());
+    let folder = base.display();
+    let mut versions = Vec::new();
     ok(&base, &format!("config convert -o {folder}/first.json"), &[], "");
     for line in
         ["init", "init -f", "state convert raft -f", &format!("state export -f {folder}/service.toml")]

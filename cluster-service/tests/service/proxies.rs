@@ -42,9 +42,10 @@ fn calls_and_forwarded_requests_go_through_the_proxy() {
         ("http_proxy", "socks5://", "", ["\x0ckubo.invalid", "\x0cnode.invalid"]),
         ("HTTPS_PROXY", "http://", "/https", ["CONNECT kubo.invalid:5001", "CONNECT node.invalid:5001"]),
     ] {
-        let (proxy, (sender, requests)) = (TcpListener::bind("127.0.0.1:0").unwrap(), mpsc::channel());
-        let (url, is_socks) =
-            (format!("{scheme}ann:word@{}", proxy.local_addr().unwrap()), scheme == "socks5://");
+        let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (sender, requests) = mpsc::channel();
+        let url = format!("{scheme}ann:word@{}", proxy.local_addr().unwrap());
+        let is_socks = scheme == "socks5://";
         thread::spawn(move || {
             proxy
                 .incoming()
@@ -52,7 +53,8 @@ fn calls_and_forwarded_requests_go_through_the_proxy() {
                 .try_for_each(|seen| sender.send(seen))
         });
 
-        let ((_parent, base), [port]) = (new_base(), free_ports().unwrap());
+        let (_parent, base) = new_base();
+        let [port] = free_ports().unwrap();
         assert!(run(&base, &["init"], ANY_PORTS, "").status.success());
         let variables = [
             (variable, &*url),
@@ -71,7 +73,8 @@ fn calls_and_forwarded_requests_go_through_the_proxy() {
         let mut client = TcpStream::connect(("127.0.0.1", port)).unwrap();
         client.write_all(b"POST /api/v0/swarm/peers HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
 
-        let (mut missing, deadline) = (expected.to_vec(), Instant::now() + Duration::from_secs(120));
+        let mut missing = expected.to_vec();
+        let deadline = Instant::now() + Duration::from_secs(120);
         while !missing.is_empty() {
             let seen =
                 requests.recv_timeout(deadline - Instant::now()).unwrap_or_else(|_| panic!("{missing:?}"));

@@ -16,10 +16,8 @@ fn said(base: &Path, line: &str, variables: &[(&str, &str)], input: &str) -> Res
 fn keys_change_and_everything_else_stays() {
     for format in ["toml", "json"] {
         let (_parent, base) = new_base();
-        let (config, file) = (
-            |line: &str| said(&base, &format!("config {line}"), &[], ""),
-            base.join(format!("service.{format}")),
-        );
+        let config = |line: &str| said(&base, &format!("config {line}"), &[], "");
+        let file = base.join(format!("service.{format}"));
         said(&base, &format!("init --ipfs embedded --format {format}"), &[], "").unwrap();
         let before = fs::read_to_string(&file)
             .unwrap()

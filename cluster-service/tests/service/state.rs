@@ -149,7 +149,8 @@ fn the_replaced_pins_are_kept_in_a_file_that_the_import_names() {
 
 #[test]
 fn what_is_exported_is_imported_unchanged_and_replaces_what_was_there() {
-    let (first, second) = (Base::new(), Base::new());
+    let first = Base::new();
+    let second = Base::new();
     let pin = format!(
         r#"{{"replication_factor_min":-1,"replication_factor_max":-1,"name":"a <&> b","mode":"recursive","shard_size":7,"user_allocations":["{PEER}"],
         "expire_at":"2099-01-31T10:20:30Z","metadata":{{"k":"v"}},"pin_update":"{FIRST}","origins":["/ip4/203.0.113.7/tcp/4001/p2p/{PEER}"],
@@ -177,7 +178,8 @@ fn what_is_exported_is_imported_unchanged_and_replaces_what_was_there() {
 fn a_list_and_files_of_other_systems_are_imported() {
     let base = Base::new();
     let named = |cid: &str| minimal(cid).replace("fixture", "Zoë");
-    let (lines, list) = (named(FIRST) + &named(SECOND), format!(" [{},{}]\n", named(FIRST), named(SECOND)));
+    let lines = named(FIRST) + &named(SECOND);
+    let list = format!(" [{},{}]\n", named(FIRST), named(SECOND));
     let utf16 = |text: &str, order: fn(u16) -> [u8; 2]| {
         format!("\u{feff}{text}").encode_utf16().flat_map(order).collect::<Vec<u8>>()
     };
@@ -236,7 +238,8 @@ fn factors_and_allocations_are_replaced_by_flags() {
 fn bad_input_is_pointed_at_and_changes_nothing() {
     let base = Base::new();
     assert!(base.import(&[], &minimal(FIRST)).status.success());
-    let (before, info) = (base.export(), base.crdt_info());
+    let before = base.export();
+    let info = base.crdt_info();
     let good = minimal(SECOND);
     for (input, flags, expected) in [
         (
@@ -282,7 +285,8 @@ fn bad_input_is_pointed_at_and_changes_nothing() {
 #[ignore = "slow"]
 fn a_large_import_is_a_history_of_deltas_of_bounded_size() {
     let base = Base::new();
-    let (pins, name) = (6000, "n".repeat(700));
+    let pins = 6000;
+    let name = "n".repeat(700);
     let mut input = String::new();
     for number in 0..pins {
         // Build an identity-hash CID that inlines `number` as eight ASCII digits.
@@ -307,7 +311,8 @@ fn an_export_keeps_links_modes_and_pipes() {
     assert!(base.import(&[], &minimal(FIRST)).status.success());
     let folder = base.folder.path();
     let export = |path: &Path| base.run(&["state", "export", "-f", path.to_str().unwrap()], "");
-    let (target, link) = (folder.join("target"), folder.join("link"));
+    let target = folder.join("target");
+    let link = folder.join("link");
     fs::write(&target, "older and much longer than one pin ".repeat(100)).unwrap();
     fs::set_permissions(&target, fs::Permissions::from_mode(0o640)).unwrap();
     std::os::unix::fs::symlink(&target, &link).unwrap();

@@ -100,11 +100,11 @@ pub fn adopt(
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(AdoptError::Runtime)?;
     runtime.block_on(Box::pin(async {
-        let (kubo, peer) =
-            (&Arc::new(folder.connect(options.api.as_deref()).await?), &connect(config, environment).await?);
+        let kubo = &Arc::new(folder.connect(options.api.as_deref()).await?);
+        let peer = &connect(config, environment).await?;
         let left = Box::pin(adopt_setup(&folder.setup(), (base, config, node), peer, options)).await?.into();
-        let (copier, journal) =
-            (Copier::new(kubo, (!options.dry_run).then_some(peer)), Journal::open(base, folder.id)?);
+        let copier = Copier::new(kubo, (!options.dry_run).then_some(peer));
+        let journal = Journal::open(base, folder.id)?;
         Box::pin(
             Adoption { options, kubo, peer, copier, journal, problems: 0.into(), removed: 0.into(), left }
                 .run(base, &folder),
@@ -125,7 +125,9 @@ async fn adopt_setup(
     peer: &Client,
     options: &AdoptOptions,
 ) -> Result<Vec<String>, AdoptError> {
-    let (own, mut lines, mut others) = (peer.id().await?, peer.all_peers().await?, 0);
+    let own = peer.id().await?;
+    let mut lines = peer.all_peers().await?;
+    let mut others = 0;
     while let Some(member) = lines.next().await.transpose()? {
         others += usize::from(member.id != own.id);
     }
@@ -156,7 +158,8 @@ async fn adopt_setup(
 
 impl Adoption<'_> {
     async fn run(&self, base: &Path, folder: &KuboFolder) -> Result<(), AdoptError> {
-        let (id, held) = (self.peer.id().await?.id, self.holdings(folder).await?);
+        let id = self.peer.id().await?.id;
+        let held = self.holdings(folder).await?;
         let files = if held.files.is_some() { "a" } else { "an empty" };
         say!(
             "Kubo {} has {} pins, {} keys and {files} file system.",
@@ -164,7 +167,8 @@ impl Adoption<'_> {
             held.pins.len(),
             held.keys.len()
         );
-        let (mut pinned, mut kinds) = (0, StateKind::ALL);
+        let mut pinned = 0;
+        let mut kinds = StateKind::ALL;
         // They are what remains after all others.
         kinds.sort_by_key(|kind| *kind == StateKind::UnpinnedUploads);
         for kind in kinds {

@@ -22,7 +22,8 @@ pub(crate) fn run(prepared: &Prepared) -> Result<(), StateError> {
     // reconciliation.
     let view = opened.store.snapshot()?;
     let dirty = read_health(&*view)?.is_dirty() || Mark::read(&*view)? == Some(Mark::Dirty);
-    let (count, height) = (heads.len(), backend.height());
+    let count = heads.len();
+    let height = backend.height();
     cluster_runtime::print(format_args!(
         "Number of heads: {count}. Current max-height: {height}. Dirty: {dirty}\nHeads: [{}]",
         heads.join(" ")

@@ -60,7 +60,8 @@ impl Expiring {
     }
 
     fn count(store: &dyn Datastore) -> Result<Self, StoreError> {
-        let (mut cursor, mut found) = (Cursor::all(Tree::ByExpiry), Self::default());
+        let mut cursor = Cursor::all(Tree::ByExpiry);
+        let mut found = Self::default();
         while !cursor.is_done() {
             for (at, key) in cursor.next_page(store, MAX_PAGE)?.iter().filter_map(|(index, _)| entry(index)) {
                 found.add(at, key);

@@ -51,7 +51,8 @@ pub(crate) fn fill(
     scratch: &Path,
     pins: impl Iterator<Item = Result<Pin, StateError>>,
 ) -> Result<u64, StateError> {
-    let (config, local) = (&prepared.config, prepared.identity.id());
+    let config = &prepared.config;
+    let local = prepared.identity.id();
     match layout.consensus {
         ConsensusKind::Crdt => {
             let backend = CrdtBackend::new(Packing::Immediate).in_run(layout.run);
@@ -109,7 +110,8 @@ fn write_all<B: Backend>(
 ) -> Result<u64, StateError> {
     let sort_failed = |source| sort_failed(scratch, source);
     let mut sorters = SORTED_LATER.map(|_| Sorter::new(scratch.to_owned()));
-    let (mut pins, mut count) = (pins.peekable(), 0);
+    let mut pins = pins.peekable();
+    let mut count = 0;
     let mut bytes = 0;
     while let Some(pin) = pins.next() {
         let pin = pin?;
@@ -128,7 +130,8 @@ fn write_all<B: Backend>(
     // The writer's snapshot would keep all later rows in memory.
     drop(writer);
     for (tree, sorter) in SORTED_LATER.into_iter().zip(sorters) {
-        let (mut batch, mut bytes) = (Batch::new(), 0);
+        let mut batch = Batch::new();
+        let mut bytes = 0;
         for row in sorter.finish().map_err(sort_failed)? {
             let (key, value) = row.map_err(sort_failed)?;
             bytes += key.len() + value.len();

@@ -36,8 +36,9 @@ fn local(listen: &[Multiaddr]) -> Option<String> {
 
 /// Returns those of a peer's settings that Kubo has too, under Kubo's names. None of them is a secret.
 pub fn as_kubo_config(config: &Config) -> Value {
-    let (proxy, gateway, node) =
-        (config.ipfsproxy.as_ref(), config.gateway.as_ref(), config.embedded.as_ref());
+    let proxy = config.ipfsproxy.as_ref();
+    let gateway = config.gateway.as_ref();
+    let node = config.embedded.as_ref();
     let public = node.filter(|node| node.public);
     let texts = |addresses: Option<&Vec<Multiaddr>>| {
         Vec::from_iter(addresses.into_iter().flatten().map(ToString::to_string))

@@ -121,7 +121,8 @@ impl KuboSetup<'_> {
     }
 
     fn plan_import(&self, base: &Path, node: &EmbeddedConfig, plan: &mut SetupPlan) {
-        let (of_kubo, mut adopted) = (settings::import(self.config), adopted_import(base));
+        let of_kubo = settings::import(self.config);
+        let mut adopted = adopted_import(base);
         // Those of a second Kubo would change the CIDs for the programs of the first.
         if adopted.is_empty() && !of_kubo.is_empty() {
             adopted.clone_from(&of_kubo);

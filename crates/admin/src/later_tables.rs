@@ -41,7 +41,9 @@ pub(crate) fn merge(
     let Some(old) = old.and_then(|old| old.snapshot().ok()).filter(|_| !later.is_empty()) else {
         return Ok(false);
     };
-    let (view, mut pins, mut own) = (restored.snapshot()?, Cursor::all(Tree::Pins), Vec::new());
+    let view = restored.snapshot()?;
+    let mut pins = Cursor::all(Tree::Pins);
+    let mut own = Vec::new();
     let mut unpinned = Vec::new();
     while !pins.is_done() && stored::has_had_claims(&*view)? {
         for key in read::decode_pins(pins.next_page_of(&*view, MAX_PAGE)?)
@@ -64,7 +66,8 @@ pub(crate) fn merge(
     drop(view);
     later.store(restored)?;
     shards::exports::revive(restored, &roots, (local, cluster_runtime::now()), cluster_runtime::random)?;
-    let (view, mut writes) = (restored.snapshot()?, Vec::new());
+    let view = restored.snapshot()?;
+    let mut writes = Vec::new();
     for mut pin in own {
         if own_pin(&*view, &pin.key(), &Owner::Operator)?.is_none() {
             (pin.allocations, pin.named) = Default::default();

@@ -124,7 +124,8 @@ pub(crate) fn after_conversion(stored: &Stored) {
 
 /// For a peer that goes on with an empty store.
 pub(crate) fn after_cleanup(stored: &Stored) {
-    let (pins, back) = (stored.contents.pins, "Another peer or a backup must bring them back");
+    let pins = stored.contents.pins;
+    let back = "Another peer or a backup must bring them back";
     say("this peer no longer has", |kind| match kind {
         StateKind::Pins => (pins > 0).then(|| format!("its {pins} pins. {back}")),
         StateKind::GuardedTables => Some(format!("its tables ({}). {back}", stored.contents.guarded()?)),
@@ -183,7 +184,8 @@ fn count_absent_pins(prepared: &Prepared) -> Option<u64> {
 
 /// Describes blocks that only Kubo has, given their binary CIDs. Their size is estimated from a sample.
 pub(crate) async fn unpinned_blocks(kubo: &Kubo, cids: &[Vec<u8>]) -> Option<String> {
-    let (step, mut bytes) = (cids.len() / 512 + 1, 0);
+    let step = cids.len() / 512 + 1;
+    let mut bytes = 0;
     for cid in cids.iter().step_by(step).filter_map(|cid| LongCid::try_from(&cid[..]).ok()) {
         bytes += step * kubo.get_block(cid).await.ok().flatten().map_or(0, |block| block.len());
     }

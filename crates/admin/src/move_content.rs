@@ -98,7 +98,8 @@ pub fn run(
         .into());
     }
     let transfer = Transfer::new(&*opened.store, kubo, node.clone(), to);
-    let (left, pins) = (runtime.block_on(Box::pin(transfer.run()))?, transfer.pins.get());
+    let left = runtime.block_on(Box::pin(transfer.run()))?;
+    let pins = transfer.pins.get();
     if to == IpfsKind::Embedded {
         setup.left.extend(runtime.block_on(transfer.blocks_only_in_kubo()));
     }
@@ -167,7 +168,8 @@ async fn plan_setup(
 }
 
 fn setup_of_node(Prepared { base, config, .. }: &Prepared, node: &EmbeddedConfig) -> SetupPlan {
-    let (mut plan, lists) = (SetupPlan::default(), base.join(&config.cluster.denylist_folder));
+    let mut plan = SetupPlan::default();
+    let lists = base.join(&config.cluster.denylist_folder);
     plan.left.extend(
         import_settings(base, node)
             .iter()

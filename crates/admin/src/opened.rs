@@ -201,7 +201,9 @@ impl OpenedState {
         match self.kept_by()?.filter(|kept_by| *kept_by != wanted) {
             None => Ok(()),
             Some(kept_by) => {
-                let (path, kept_by, wanted) = (self.path.clone(), kept_by.name(), wanted.name());
+                let path = self.path.clone();
+                let kept_by = kept_by.name();
+                let wanted = wanted.name();
                 Err(StateError::OtherConsensus { path, kept_by, wanted })
             }
         }

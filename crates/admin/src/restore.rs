@@ -37,11 +37,13 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
     let backup = Backup::open(source)?;
     let peer = prepared.identity.id();
     if backup.manifest.peer != peer.to_string() {
-        let (path, bound) = (source.clone(), backup.manifest.peer);
+        let path = source.clone();
+        let bound = backup.manifest.peer;
         return Err(BackupError::OtherPeer { path, bound, found: peer.to_string() }.into());
     }
     if backup.manifest.store_format > format::FORMAT {
-        let (path, found) = (source.clone(), backup.manifest.store_format);
+        let path = source.clone();
+        let found = backup.manifest.store_format;
         return Err(StoreError::NewerFormat { path, found, supported: format::FORMAT }.into());
     }
     backup.verify()?;
@@ -52,7 +54,8 @@ pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), Sta
 
     let building = generations.build(BuildPurpose::Restore { source: source.display().to_string() })?;
     let store = building.store()?;
-    let (mut batch, mut bytes) = (Batch::new(), 0);
+    let mut batch = Batch::new();
+    let mut bytes = 0;
     let mut was_member = false;
     backup.read_rows(|tree, (key, value)| {
         if matches!(tree, Tree::RaftLog | Tree::RaftState) {

@@ -29,7 +29,8 @@ use cluster_runtime::now;
 use std::{fs::File, io::BufReader};
 
 pub(crate) fn run(prepared: &Prepared, restore: &StateRestore) -> Result<(), StateError> {
-    let (config, source) = (&prepared.config, &restore.source);
+    let config = &prepared.config;
+    let source = &restore.source;
     if config.cluster.follower_mode {
         return Err(BackupError::Follower.into());
     }
@@ -128,7 +129,8 @@ fn decrypt(prepared: &Prepared, restore: &StateRestore) -> Result<Reader<BufRead
 
 /// A new identity is not on the restored list of trusted peers, so those that get the list from it would stop listening to it.
 pub(crate) fn trust_itself(prepared: &Prepared, store: &dyn Datastore) -> Result<(), StateError> {
-    let (view, local) = (store.snapshot()?, prepared.identity.id());
+    let view = store.snapshot()?;
+    let local = prepared.identity.id();
     let rows = stored::small_tables(&*view)?;
     if rows.has::<OnlyListedTrusted>(&()) && !rows.has::<Trusted>(&local) && !rows.has::<Retired>(&local) {
         let writes = vec![Write::put::<Trusted>(&local, &Voucher::new(&local, prepared.identity.keypair()))];

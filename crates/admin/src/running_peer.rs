@@ -60,8 +60,8 @@ pub(crate) fn preview(config: &Config, environment: &Environment) -> Option<Back
 pub(crate) fn count_absent_pins(config: &Config, environment: &Environment) -> Option<u64> {
     ask(config, environment, async |client| {
         let filter = "remote,pin_queued,pinning,pin_error,unexpectedly_unpinned";
-        let (mut statuses, mut count) =
-            (client.status_all(filter, cluster_client::Scope::Local).await.ok()?, 0);
+        let mut statuses = client.status_all(filter, cluster_client::Scope::Local).await.ok()?;
+        let mut count = 0;
         while let Some(status) = statuses.next().await {
             let mut own = status.ok()?.peer_map.into_iter().flatten();
             count += u64::from(own.all(|(_, own)| !own.has_complete_surplus()));

@@ -40,7 +40,8 @@ impl Passphrase {
     /// # Errors
     /// As [`Passphrase::ask`], or the answers differ.
     pub fn ask_new() -> Result<Self, KeyError> {
-        let (first, second) = (Self::ask()?, Self::prompt("Repeat it: ")?);
+        let first = Self::ask()?;
+        let second = Self::prompt("Repeat it: ")?;
         (first.0.expose_secret() == second.0.expose_secret()).then_some(first).ok_or(KeyError::Mismatch)
     }
 

@@ -160,7 +160,8 @@ impl<R: Read> Reader<R> {
         let Some(&number) = self.input.fill_buf()?.first() else { return Ok(None) };
         self.input.consume(1);
         let tree = Tree::ALL.into_iter().find(|tree| tree.number() == number).ok_or(ReadError::Damaged)?;
-        let (mut key, mut value) = (self.make_room()?, self.make_room()?);
+        let mut key = self.make_room()?;
+        let mut value = self.make_room()?;
         self.input.read_exact(&mut key)?;
         self.input.read_exact(&mut value)?;
         Ok(Some((tree, (key, value))))

@@ -23,7 +23,8 @@ pub(crate) struct NoMemory(u64);
 /// Checks the limits of the process, and on Linux the size of memory and swap. What is free now does not count, so that a
 /// busy machine tries. `work_factor` is at most [`MAX`].
 pub(crate) fn check_memory(work_factor: u8) -> Result<(), NoMemory> {
-    let (kib, info) = (1_u64 << work_factor, fs::read_to_string("/proc/meminfo").unwrap_or_default());
+    let kib = 1_u64 << work_factor;
+    let info = fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let total = |name: &str| info.split_once(name)?.1.split_whitespace().next()?.parse::<u64>().ok();
     let fits = total("MemTotal:").is_none_or(|memory| memory + total("SwapTotal:").unwrap_or(0) > kib)
         && usize::try_from(kib << 10)

@@ -120,8 +120,9 @@ impl ClientBuilder {
             Some(connector) => connector,
             None => Box::new(ReqwestConnector::new(&hosts, self.timeout, self.https)?),
         };
-        let (credentials, is_strong, prefix) =
-            (self.credentials, self.is_strong, self.prefix.unwrap_or_default());
+        let credentials = self.credentials;
+        let is_strong = self.is_strong;
+        let prefix = self.prefix.unwrap_or_default();
         Ok(Client {
             hosts,
             credentials,

@@ -105,7 +105,8 @@ impl Host {
             address.pop();
             return Ok(Self::Libp2p { address, peer: Box::new(peer) });
         }
-        let (mut place, mut port) = (None, None);
+        let mut place = None;
+        let mut port = None;
         for part in &address {
             match part {
                 P::Ip4(ip) => place = Some(Place::Ip(ip.into())),

@@ -59,4 +59,4 @@ pub use host::{Family, Host, HostError};
 pub use lines::Lines;
 pub use reqwest_connector::ReqwestConnector;
 pub use tls_problem::{CertificateCheck, TlsProblem};
-pub use wait::{WaitError, WaitFor, WaitProgress, earlier_names::Look};
+pub use wait::{WaitError, WaitFor, WaitProgress};

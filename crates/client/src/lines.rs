@@ -94,7 +94,8 @@ impl<T: DeserializeOwned> Lines<T> {
     }
 
     fn end(&mut self, error: ClientError) -> Poll<Option<Result<T, ClientError>>> {
-        (self.body, self.awaits_end) = (None, false);
+        self.body = None;
+        self.awaits_end = false;
         self.buffer.clear();
         Poll::Ready(Some(Err(error)))
     }
@@ -178,7 +179,8 @@ pub(crate) async fn read_whole(
     host: &Host,
     request: &str,
 ) -> Result<Bytes, ClientError> {
-    let (mut pieces, mut length) = (Vec::new(), 0);
+    let mut pieces = Vec::new();
+    let mut length = 0;
     while let Some(frame) = std::future::poll_fn(|cx| body.as_mut().poll_next(cx)).await {
         let frame = frame.map_err(|source| ClientError::Transport { host: host.clone(), source })?;
         if let Ok(data) = frame.into_data() {

@@ -1,7 +1,5 @@
 //! Polls a pin until it reaches a target status, such as `pinned`.
 
-pub(crate) mod earlier_names;
-
 use crate::{Cid, Client, ClientError, Scope, TrackerStatus};
 use cluster_api_types::{GlobalPinInfo, PeerText, PinActivity, ShardSummary, VerbosePinInfo};
 use std::{collections::BTreeMap, time::Duration};

@@ -126,7 +126,8 @@ impl Conversion {
 impl Config {
     /// Lists the keys and sections in which two configurations differ.
     pub fn differences(&self, other: &Self) -> Vec<String> {
-        let (one, other) = (self.sections(), other.sections());
+        let one = self.sections();
+        let other = other.sections();
         let has = |sections: &[Section], path: &str| sections.iter().any(|section| section.path == path);
         let value = |sections: &[Section], path: &str| {
             let mut keys = sections.iter().flat_map(|section| &section.keys);

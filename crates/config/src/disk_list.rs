@@ -28,7 +28,8 @@ impl FromStr for DiskList {
 impl Document {
     /// Expands the lists and the `~` in the folders of the embedded node.
     pub(crate) fn expand_disks(&mut self, config: &mut Config, base: &Path) {
-        let (Some(node), home) = (&mut config.embedded, self.home.clone()) else { return };
+        let Some(node) = &mut config.embedded else { return };
+        let home = self.home.clone();
         if node.folder.to_string_lossy().starts_with('~') && !base.join(&node.folder).exists() {
             match below_home(&node.folder, home.as_deref()) {
                 Ok(folder) => node.folder = folder,
@@ -70,8 +71,8 @@ fn expand(
     if let Some(disk) = existing(text) {
         return Ok(vec![disk]);
     }
-    let (mut open, mut disks) =
-        (Vec::from_iter(split(text).into_iter().rev().map(str::to_owned)), Vec::new());
+    let mut open = Vec::from_iter(split(text).into_iter().rev().map(str::to_owned));
+    let mut disks = Vec::new();
     while let Some(text) = open.pop() {
         if let Some(disk) = existing(&text) {
             disks.push(disk);
@@ -93,7 +94,9 @@ fn expand(
 /// Splits outside of braces, at separators that an absolute path or the end follows.
 fn split(text: &str) -> Vec<&str> {
     let is_separator = |letter: char| letter.is_whitespace() || ",;:".contains(letter);
-    let (mut parts, mut start, mut depth) = (Vec::new(), 0, 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut depth = 0;
     for (at, letter) in
         text.char_indices().filter(|(_, letter)| is_separator(*letter) || "{}".contains(*letter))
     {

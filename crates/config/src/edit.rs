@@ -50,7 +50,8 @@ fn set_json(text: &str, object: &str, path: &str, value: &Value) -> Option<Strin
 
 fn remove_json(text: &str, path: &str) -> Option<String> {
     let value = path.split('.').try_fold(text, member)?;
-    let (before, after) = (&text[..offset(text, value)], &text[offset(text, value) + value.len()..]);
+    let before = &text[..offset(text, value)];
+    let after = &text[offset(text, value) + value.len()..];
     let before = before[..before.rfind(&format!("\"{}\"", path.rsplit('.').next()?))?].trim_end();
     Some(match after.trim_start().strip_prefix(',') {
         Some(after) => [before, after].concat(),

@@ -44,7 +44,8 @@ impl ConfigFiles {
     /// # Errors
     /// A file in the other format exists; a folder may have only one configuration file.
     pub fn may_overwrite(&self, format: ConfigFormat) -> Result<bool, ConfigError> {
-        let (wanted, exists) = (self.path(format), self.path(format.other()));
+        let wanted = self.path(format);
+        let exists = self.path(format.other());
         match (wanted.exists(), exists.exists()) {
             (there, false) => Ok(there),
             (true, true) => Err(ConfigError::TwoFiles { toml: self.toml.clone(), json: self.json.clone() }),

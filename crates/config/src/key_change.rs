@@ -125,9 +125,12 @@ impl KeyChange {
         if source::find(&read_entries(&old, &place, format)?).is_some() {
             return Err(refused("source", "this peer takes its settings from a URL: change them there"));
         }
-        let (mut text, mut keys, mut warnings) = (old.clone(), Vec::new(), Vec::new());
+        let mut text = old.clone();
+        let mut keys = Vec::new();
+        let mut warnings = Vec::new();
         for (name, value) in changes {
-            let (key, entries) = (find(name)?, read_entries(&text, &place, format)?);
+            let key = find(name)?;
+            let entries = read_entries(&text, &place, format)?;
             let has = |path: &str| entries.iter().any(|entry| entry.path == path);
             let edited = match value {
                 None if !has(&key.path) => Some(text.to_string()),

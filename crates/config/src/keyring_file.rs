@@ -86,10 +86,10 @@ mod tests {
 
     #[test]
     fn a_rotation_is_stored_privately_and_damage_shows_no_secret() {
-        let (folder, [old, new]) =
-            (tempfile::tempdir().unwrap(), [0xaa, 0xbb].map(|byte| ClusterSecret::from_bytes([byte; 32])));
-        let (open, path) =
-            (|| KeyringFile::of(folder.path()).open(Some(&old)), KeyringFile::of(folder.path()).0);
+        let folder = tempfile::tempdir().unwrap();
+        let [old, new] = [0xaa, 0xbb].map(|byte| ClusterSecret::from_bytes([byte; 32]));
+        let open = || KeyringFile::of(folder.path()).open(Some(&old));
+        let path = KeyringFile::of(folder.path()).0;
         let keyring = open().unwrap().unwrap();
         keyring.rotate(new.clone(), 0, [cluster_core::PeerId::random()].into(), true).unwrap();
         let reopened = open().unwrap().unwrap();

@@ -118,7 +118,8 @@ impl Config {
             _ => None,
         };
         let (text, sourced) = source::read(url, base, own.as_ref().zip(read_public), lookup)?;
-        let (place, format) = (sourced.url.to_string(), ConfigFormat::of_text(&text));
+        let place = sourced.url.to_string();
+        let format = ConfigFormat::of_text(&text);
         let entries = read_entries(&text, &place, format)?;
         let mut loaded = Self::from_entries(&entries, &place, format, base, environment, role)?;
         source::keep(&text, &sourced, base);

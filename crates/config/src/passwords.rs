@@ -38,7 +38,8 @@ impl Config {
         let proxy = self.ipfsproxy.iter_mut();
         let proxy = proxy.map(|api| (&mut api.basic_auth_credentials, &mut api.basic_auth_credentials_file));
         for (credentials, file) in apis.chain(proxy).filter(|(own, _)| replaces || own.is_none()) {
-            (*credentials, *file) = (Some(users.clone()), None);
+            *credentials = Some(users.clone());
+            *file = None;
         }
         Ok(())
     }
@@ -62,7 +63,8 @@ impl Config {
 
     /// Returns a warning if some APIs have a password and others do not.
     pub fn half_protected(&self) -> Option<String> {
-        let (protected, open) = (self.apis_with_password(true), self.apis_with_password(false));
+        let protected = self.apis_with_password(true);
+        let open = self.apis_with_password(false);
         (!protected.is_empty() && !open.is_empty()).then(|| {
             format!(
                 "the password of {} does not guard {}, where pins can be removed too: set basic_auth_credentials \

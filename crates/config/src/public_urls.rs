@@ -17,8 +17,8 @@ impl Config {
     }
 
     fn https_url(&self, port: u16) -> Option<String> {
-        let (host, port) =
-            (self.public_host()?, if port == 443 { String::new() } else { format!(":{port}") });
+        let host = self.public_host()?;
+        let port = if port == 443 { String::new() } else { format!(":{port}") };
         Some(if host.contains(':') {
             format!("https://[{host}]{port}")
         } else {

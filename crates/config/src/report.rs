@@ -81,7 +81,8 @@ fn write(loaded: &Loaded) -> String {
                 Some(Origin::Default) | None => "default".to_owned(),
             };
             let _ = if let Some(shared) = loaded.shared_value(key) {
-                let (shared, own) = (show(&shared, key.kind), show(&key.value, key.kind));
+                let shared = show(&shared, key.kind);
+                let own = show(&key.value, key.kind);
                 writeln!(
                     text,
                     "{name} = {shared}  # cluster, set with `cluster-ctl config set`; without that {own} ({source})"

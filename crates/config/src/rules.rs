@@ -33,12 +33,14 @@ impl Document {
             let expected = "at most one of pin_only_on_trusted_peers and pin_only_on_untrusted_peers";
             self.reject("cluster.pin_only_on_trusted_peers", "true for both", expected);
         }
-        let (low, high) = (cluster.connection_manager.low_water, cluster.connection_manager.high_water);
+        let low = cluster.connection_manager.low_water;
+        let high = cluster.connection_manager.high_water;
         if low > high {
             let found = format!("{low} with high_water {high}");
             self.reject("cluster.connection_manager.low_water", found, "low_water at or below high_water");
         }
-        let (gossip, length) = (cluster.pubsub.history_gossip, cluster.pubsub.history_length);
+        let gossip = cluster.pubsub.history_gossip;
+        let length = cluster.pubsub.history_length;
         if gossip > length {
             let found = format!("{gossip} with history_length {length}");
             self.reject("cluster.pubsub.history_gossip", found, "history_gossip at or below history_length");

@@ -33,8 +33,8 @@ pub(crate) fn read(text: &str, format: ConfigFormat) -> Result<Vec<Entry>, Vec<S
         ConfigFormat::Json => {
             let root = serde_json::from_str(text).map_err(|error| vec![reader.json_mistake(&error)])?;
             if !reader.json_table("", root) {
-                let (line, value) =
-                    (reader.line(reader.offset(root)), json_value(root.get()).unwrap_or_default());
+                let line = reader.line(reader.offset(root));
+                let value = json_value(root.get()).unwrap_or_default();
                 reader.entries.push(Entry { path: String::new(), depth: 0, line, value });
             }
         }
@@ -61,7 +61,8 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn toml_table(&mut self, prefix: &str, table: DeTable<'_>) {
         for (name, value) in table {
-            let (offset, name) = (name.span().start, name.into_inner());
+            let offset = name.span().start;
+            let name = name.into_inner();
             match value.get_ref() {
                 DeValue::Table(inner) if table::is_table(&format!("{prefix}{name}")) => {
                     self.push(prefix, &name, offset, json!({}));
@@ -100,7 +101,8 @@ impl Reader<'_> {
     }
 
     fn push(&mut self, prefix: &str, name: &str, offset: usize, value: Value) {
-        let (path, line) = (format!("{prefix}{name}"), self.line(offset));
+        let path = format!("{prefix}{name}");
+        let line = self.line(offset);
         self.entries.push(Entry { path, depth: prefix.matches('.').count() + 1, line, value });
     }
 
@@ -120,7 +122,9 @@ impl Reader<'_> {
     }
 
     fn json_mistake(&self, error: &serde_json::Error) -> SyntaxMistake {
-        let (line, column, shown) = (error.line(), error.column(), error.to_string());
+        let line = error.line();
+        let column = error.column();
+        let shown = error.to_string();
         let offset = self.starts.get(line.saturating_sub(1)).unwrap_or(&0) + column.saturating_sub(1);
         let (before, behind) = self.text.split_at_checked(offset).unwrap_or_default();
         let message = if before.trim_end().ends_with(',') && behind.starts_with([',', '}', ']']) {

@@ -60,7 +60,8 @@ fn comment(schema: &Value) -> Vec<&str> {
 
 impl Section {
     fn of(path: &str, schema: &Value) -> Self {
-        let (optional, about) = (schema["type"][1] == "null", comment(schema).join(" "));
+        let optional = schema["type"][1] == "null";
+        let about = comment(schema).join(" ");
         let mut section = Self { path: path.to_owned(), optional, about, keys: Vec::new() };
         section.add_keys("", schema);
         section

@@ -199,7 +199,8 @@ fn every_variable_takes_effect() {
     )
     .unwrap();
     for key in table::keys() {
-        let (path, variable) = (&key.path, &key.variable);
+        let path = &key.path;
+        let variable = &key.variable;
         let initial = match path {
             _ if path.starts_with("datastore.sled") => &on_sled,
             _ if path.starts_with("consensus.raft") => &with_raft,

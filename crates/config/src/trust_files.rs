@@ -125,7 +125,8 @@ mod tests {
 
     #[test]
     fn trust_is_read_again_and_a_damaged_file_is_an_error() {
-        let (folder, [local, removed]) = (tempfile::tempdir().unwrap(), [(); 2].map(|()| PeerId::random()));
+        let folder = tempfile::tempdir().unwrap();
+        let [local, removed] = [(); 2].map(|()| PeerId::random());
         let open = |consensus: &str| {
             let file = folder.path().join("service.toml");
             let (config, _) =

@@ -58,7 +58,8 @@ impl Document {
     /// the configuration can still be validated.
     fn settle_choices(&mut self) {
         for (group, one, other) in CHOICES {
-            let (one, other) = (format!("{group}.{one}"), format!("{group}.{other}"));
+            let one = format!("{group}.{one}");
+            let other = format!("{group}.{other}");
             if self.has(&other) && self.sections.remove(&one) {
                 self.reject(&other, format!("a section beside [{one}]"), format!("one {group}"));
             }
@@ -93,7 +94,8 @@ impl Document {
         let file = self.values.get(&file_key).and_then(|(file, _)| file.as_str());
         let Some(file) = file.filter(|file| key.kind.is_secret() && !file.is_empty()) else { return own };
         let is_variable = |path| matches!(self.origin(path), Origin::Variable(_));
-        let (by_variable, file_by_variable) = (is_variable(&key.path), is_variable(&file_key));
+        let by_variable = is_variable(&key.path);
+        let file_by_variable = is_variable(&file_key);
         if own.is_some() && (by_variable || !file_by_variable) {
             if by_variable == file_by_variable {
                 let name = &key.name;

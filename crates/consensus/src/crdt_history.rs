@@ -121,7 +121,8 @@ impl CrdtHistory {
 
     /// Publishes again the pins that a floor from the other branch of a fork would drop. Returns whether that is done.
     async fn reconcile_fork(&self, undelivered: Undelivered) -> Result<bool, StoreError> {
-        let (mut elements, mut pins) = (Cursor::all(Tree::Elements), 0);
+        let mut elements = Cursor::all(Tree::Elements);
+        let mut pins = 0;
         while !elements.is_done() {
             let undelivered = undelivered.clone();
             let page = self.read(move |store| {
@@ -198,7 +199,8 @@ async fn until<E, F: Future<Output = Result<bool, E>>>(
     limit: Duration,
     holds: impl Fn() -> F,
 ) -> Result<bool, E> {
-    let (deadline, mut pause) = (Instant::now() + limit, LOOKS.first);
+    let deadline = Instant::now() + limit;
+    let mut pause = LOOKS.first;
     while !holds().await? {
         if Instant::now() > deadline {
             return Ok(false);
@@ -310,7 +312,8 @@ impl History for CrdtHistory {
             self.catch_up_with_all(&writers).await?;
             let plan = self.read(|store| {
                 let view = store.snapshot()?;
-                let (cut, asked) = (Cut::read(&*view)?, status_question(&*view)?);
+                let cut = Cut::read(&*view)?;
+                let asked = status_question(&*view)?;
                 drop(view);
                 store.sync()?;
                 Ok((Floor::over(&cut, store, now())?, asked))

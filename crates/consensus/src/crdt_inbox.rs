@@ -116,7 +116,8 @@ impl CrdtInbox {
         cluster_name: Arc<str>,
     ) -> (Self, CrdtMessages) {
         let (queue, messages) = mpsc::channel(QUEUE);
-        let (counts, merging) = (Arc::<Counts>::default(), Merging::default());
+        let counts = Arc::<Counts>::default();
+        let merging = Merging::default();
         let untrusted = Untrusted::default();
         let messages = CrdtMessages {
             untrusted: untrusted.clone(),
@@ -246,8 +247,10 @@ mod tests {
 
     #[test]
     fn a_peer_that_gains_trust_while_it_is_connected_is_reported_once() {
-        let (trusted, [stays, leaves]) = (Arc::new(Mutex::new(false)), [(); 2].map(|()| PeerId::random()));
-        let (store, is_trusted) = (Arc::new(cluster_datastore::MemoryStore::new()), trusted.clone());
+        let trusted = Arc::new(Mutex::new(false));
+        let [stays, leaves] = [(); 2].map(|()| PeerId::random());
+        let store = Arc::new(cluster_datastore::MemoryStore::new());
+        let is_trusted = trusted.clone();
         let (inbox, messages) = CrdtInbox::new(store, Arc::new(move |_| *is_trusted.lock()), "one".into());
         [stays, leaves].into_iter().for_each(|peer| inbox.on_rust_peer(peer));
         inbox.on_disconnected(leaves);

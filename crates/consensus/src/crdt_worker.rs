@@ -288,7 +288,8 @@ impl CrdtWorker {
             };
             let name = self.cluster_name.clone();
             let payload = to_cluster(&name, &heads);
-            let (calls, local) = (self.parts.rpc.peer(peer), self.parts.local);
+            let calls = self.parts.rpc.peer(peer);
+            let local = self.parts.local;
             self.jobs.push(Box::pin(async move {
                 let heads = match calls.exchange_heads(local, payload).await {
                     Ok(answer) => of_cluster(&name, &answer)
@@ -338,8 +339,10 @@ impl CrdtWorker {
     }
 
     fn ask(&mut self, peer: PeerId, number: u64, question: Question) {
-        let (calls, local) = (self.parts.rpc.peer(peer), self.parts.local);
-        let (name, trusted) = (self.cluster_name.clone(), self.trusted.clone());
+        let calls = self.parts.rpc.peer(peer);
+        let local = self.parts.local;
+        let name = self.cluster_name.clone();
+        let trusted = self.trusted.clone();
         self.jobs.push(Box::pin(async move {
             let answer = ask(&*calls, (local, &name), &question).await;
             let answer = answer.inspect_err(
@@ -350,7 +353,8 @@ impl CrdtWorker {
     }
 
     fn shrink(&mut self, is_last: bool) {
-        let (store, (sender, shrunk)) = (self.parts.store.clone(), tokio::sync::oneshot::channel());
+        let store = self.parts.store.clone();
+        let (sender, shrunk) = tokio::sync::oneshot::channel();
         // Not a blocking task, for which a stopping peer would have to wait.
         _ = WorkerThread::start("shrink", move || async move {
             _ = sender.send(if is_last { store.tidy() } else { store.shrink() });
@@ -395,7 +399,8 @@ impl CrdtWorker {
     }
 
     fn fetch(&mut self, id: BlockId, from: Option<PeerId>) {
-        let (blocks, limit) = (self.parts.blocks.clone(), self.fetch_limit);
+        let blocks = self.parts.blocks.clone();
+        let limit = self.fetch_limit;
         self.jobs.push(Box::pin(async move {
             let fetched = blocks.fetch(id.cid(), from, limit).await;
             if let Err(error) = &fetched {
@@ -427,7 +432,8 @@ pub(crate) fn warn_of_fork(pins: usize) {
 fn log_input(input: &CrdtInput) {
     match input {
         CrdtInput::FetchMissing { lost, holes } => {
-            let (lost, holes) = (lost.len(), holes.len());
+            let lost = lost.len();
+            let holes = holes.len();
             tracing::warn!(
                 target: "crdt", lost, holes,
                 "blocks of the pinset's history are missing from the store ({lost} were lost, {holes} never arrived); \

@@ -183,6 +183,12 @@ pub struct PeerSettings {
     pub removed: Vec<String>,
     /// Whether it is sure to have missed no rotation of the secret.
     pub is_in_touch: bool,
+    /// Names the writers whose release is too old to run beside it.
+    pub too_old_writers: Option<String>,
+    /// The IDs of the writers that it is out of touch with.
+    pub missed_writers: Vec<String>,
+    /// The IDs of the writers that have told it that they stop.
+    pub stopped_writers: Vec<String>,
     /// The IDs of the writers that it has last reached through a relay, each with that of the relay.
     pub last_relays: Vec<(String, String)>,
     /// Whether `enable_relay_hop` is off.

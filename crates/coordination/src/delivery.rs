@@ -11,7 +11,6 @@ use crate::roster::Roster;
 use cluster_core::ports::content::MAX_BLOCK;
 use cluster_core::{
     Cid, PeerId,
-    capability::Capability,
     ports::{cluster_api::ApiError, content::UploadMessage, rpc::CallError},
 };
 use cluster_unixfs::cid_format::shorten;
@@ -105,7 +104,8 @@ impl Delivery {
     }
 
     fn add_receiver(&mut self, peer: PeerId, missed: Vec<UploadMessage>) {
-        let ((window, messages), call) = (Window::open(), self.roster.calls(peer));
+        let (window, messages) = Window::open();
+        let call = self.roster.calls(peer);
         self.calls
             .spawn(peer, async move { call.upload(stream::iter(missed).chain(messages).boxed()).await });
         self.receivers.push(Receiver { peer, window, waited: Duration::ZERO, has_message: false });
@@ -123,7 +123,7 @@ impl Delivery {
             if !self.has_whole_roots || self.wanted() == 1 {
                 return false;
             }
-            self.destinations.spares.retain(|peer| self.roster.has(peer, Capability::Offers) == Some(true));
+            self.destinations.spares.retain(|peer| self.roster.release_of(peer).is_some());
         }
         let Some(spare) = self.destinations.replace(lost, &self.roster) else { return false };
         tracing::info!(target: "adder", peer = %lost, %spare, "a peer has failed or does not respond; sending the upload to another");
@@ -190,8 +190,10 @@ impl Delivery {
     /// When fewer peers than needed have all blocks.
     pub(crate) async fn finish(mut self, is_sparse: bool) -> Result<Delivered, ApiError> {
         let everywhere = self.destinations.everywhere;
-        let (mut storing, mut complete, mut failed, mut deadline) =
-            (Vec::new(), Vec::new(), Vec::new(), None);
+        let mut storing = Vec::new();
+        let mut complete = Vec::new();
+        let mut failed = Vec::new();
+        let mut deadline = None;
         while deadline.is_none_or(|deadline| {
             Instant::now() < deadline && self.calls.keys().any(|peer| !self.roster.state(peer).is_stalled())
         }) {

@@ -118,7 +118,8 @@ impl Membership {
 impl MembershipApi for Membership {
     fn trust(&self) -> Answer<'_, TrustReport> {
         Box::pin(async move {
-            let (roster, mut peers) = (&self.roster, self.trust.mentioned());
+            let roster = &self.roster;
+            let mut peers = self.trust.mentioned();
             peers.extend(
                 self.sync_status
                     .writers()

@@ -128,10 +128,14 @@ impl Peer {
             pinset: pinset.clone(),
             departures: Arc::default(),
         };
+        let process = cluster_runtime::random();
         // From the first ping on, so that nobody takes this peer for an older release.
         deps.informers.report(|report| {
-            report.announce_capabilities();
-            (report.is_behind, report.follower) = (true, config.follower);
+            report.release = cluster_core::release::Release::CURRENT;
+            report.is_behind = true;
+            report.follower = config.follower;
+            report.has_trust_list = deps.trust.has_list();
+            report.process = process;
             report.share = config.storage_limit.map(|_| 0);
         });
         config.storage_limit.inspect(|limit| deps.informers.budget.set(*limit, false));
@@ -215,7 +219,7 @@ impl Peer {
         let last_copies =
             Arc::new(LastCopyFinder { inventory: inventory.clone(), confirmer: confirmer.clone() });
         let recovery = Arc::new(Recovery::new(inventory.clone(), sync_status.clone()));
-        let duplicate_ids = Arc::new(DuplicateIdDetector::new(roster.clone(), config.ping_interval));
+        let duplicate_ids = Arc::new(DuplicateIdDetector::new(roster.clone(), config.ping_interval, process));
         let pruning = Arc::new(HistoryPruner {
             roster: roster.clone(),
             pinset: pinset.clone(),
@@ -327,6 +331,7 @@ impl Peer {
             roster: roster.clone(),
             tables: tables.clone(),
             invitations: invitations.clone(),
+            sync_status: sync_status.clone(),
         });
         let opening = Arc::new(crate::operator::opening::Opening {
             roster: roster.clone(),

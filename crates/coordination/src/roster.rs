@@ -10,6 +10,7 @@ pub(crate) mod metrics_board;
 pub(crate) mod peer_query;
 pub(crate) mod peer_states;
 pub(crate) mod ping_value;
+mod releases;
 pub(crate) mod routes;
 pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
@@ -19,7 +20,6 @@ use crate::{MetricsBoard, PeerConfig, PeerDeps, PeerStates, PingValue, PlaceOn};
 use cluster_core::{
     PeerId, Pin, ReplicationFactors,
     access::Grant,
-    capability::Capability,
     claims::Owner,
     clocks::ClockVerdict,
     cluster_settings::ClusterSettings,
@@ -75,8 +75,8 @@ pub(crate) struct Roster {
     pub(crate) removals: Removals,
     /// The latest comparison of the writers' clocks.
     pub(crate) clocks: Mutex<ClockVerdict>,
-    /// Whether pins may be given a lineage, which Raft's members of earlier releases would drop.
-    pub(crate) all_keep_lineage: AtomicBool,
+    /// Whether all members of Raft have been heard to run this release, also before this peer's start. Always so without Raft.
+    pub(crate) were_members_current: AtomicBool,
     /// See [`SyncStatus::note_removal`](crate::SyncStatus::note_removal).
     pub(crate) was_told_removed: AtomicBool,
     /// The running members that have refused the last call of [`TrustWatch`](crate::TrustWatch).
@@ -121,7 +121,7 @@ impl Roster {
             own_settings: (config.replication, config.planner.grace_period),
             removals: Removals::default(),
             clocks: Mutex::default(),
-            all_keep_lineage: AtomicBool::new(deps.members.is_none()),
+            were_members_current: AtomicBool::new(deps.members.is_none()),
             was_told_removed: AtomicBool::new(false),
             distrusting: Mutex::default(),
             last_relays: Mutex::default(),
@@ -221,24 +221,14 @@ impl Roster {
         self.network.is_rust_peer(peer) == Some(false)
     }
 
-    /// Returns whether the last ping of `peer` was that of a Go peer, or of a release from before reports.
-    pub(crate) fn runs_earlier_release(&self, peer: &PeerId) -> bool {
+    /// Returns whether the last ping of `peer` was that of a Go peer. Unlike [`Self::is_go_peer`], this needs no connection.
+    pub(crate) fn pings_like_go(&self, peer: &PeerId) -> bool {
         self.metrics.ping_value(peer).is_some_and(|ping| ping.report.is_none())
     }
 
     /// Returns whether `peer` is known to have none of the calls about its history and its tables.
     pub(crate) fn is_foreign(&self, peer: &PeerId) -> bool {
-        self.is_go_peer(peer) || self.runs_earlier_release(peer)
-    }
-
-    /// Returns a member of Raft that may not understand repairs, named allocations or rows of tables in the log, and would stop at
-    /// them. A member that has been silent since this peer's start is given the benefit of the doubt.
-    pub(crate) fn outdated_member(&self) -> Option<PeerId> {
-        let may_be_old = |peer: &PeerId| match self.metrics.ping_value(peer) {
-            Some(ping) => ping.report.is_none(),
-            None => self.states.is_starting(),
-        };
-        self.is_raft.then(|| self.members())?.into_iter().find(|peer| *peer != self.local && may_be_old(peer))
+        self.is_go_peer(peer) || self.pings_like_go(peer)
     }
 
     /// Waits until every member of Raft has been heard since this peer's start, or would have been if it ran.
@@ -246,15 +236,6 @@ impl Roster {
         let is_unheard = |peer: &PeerId| *peer != self.local && self.metrics.ping_value(peer).is_none();
         while self.is_raft && self.states.is_starting() && self.members().iter().any(is_unheard) {
             tokio::time::sleep(Duration::from_millis(100)).await;
-        }
-    }
-
-    /// Returns whether `peer` had a capability at its last ping; `None` if it was not heard, or is a Go peer.
-    pub(crate) fn has(&self, peer: &PeerId, capability: Capability) -> Option<bool> {
-        if *peer == self.local {
-            Some(true)
-        } else {
-            self.metrics.report(peer).map(|report| report.has(capability))
         }
     }
 
@@ -327,7 +308,8 @@ impl Roster {
 
     /// Returns the running peers whose copies count once the departing ones are gone.
     pub(crate) fn staying(&self) -> Vec<PeerId> {
-        let (mut peers, departing) = (self.running(), self.departing());
+        let mut peers = self.running();
+        let departing = self.departing();
         peers.retain(|peer| !departing.contains(peer) && self.may_confirm(peer));
         peers
     }
@@ -411,7 +393,8 @@ impl Roster {
 
     /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
     pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
-        let (rows, met) = (self.rows(), self.network.known_peers().into_iter().map(|peer| peer.id));
+        let rows = self.rows();
+        let met = self.network.known_peers().into_iter().map(|peer| peer.id);
         let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
         all.filter(|peer| self.is_writer(peer)).collect()
     }

@@ -42,8 +42,8 @@ use crate::{
 use arc_swap::ArcSwap;
 use cluster_core::{
     PinKey,
-    capability::Capability,
     ports::{IpfsConnector, cluster_api::ApiError},
+    release::Release,
     shards::{Part, Record, State, Wanted, read},
     tables::{UsesShards, Write},
 };
@@ -155,7 +155,7 @@ impl Sharding {
     /// Stores a new record. The running peers have it before its first claim, so that no claim is left without it.
     async fn create(&self, record: &Record) -> Result<(), ApiError> {
         self.roster.may_write().await?;
-        self.tables.require(Capability::Shards).await?;
+        self.roster.require(Release::PREVIOUS).await?;
         if !self.is_used() {
             self.tables.set::<UsesShards>((), true).await?;
         }

@@ -78,7 +78,8 @@ impl FromStr for Rights {
     type Err = String;
 
     fn from_str(list: &str) -> Result<Self, String> {
-        let (mut scopes, mut publishes) = (Scopes(0), None);
+        let mut scopes = Scopes(0);
+        let mut publishes = None;
         for word in list.split(',') {
             scopes = scopes
                 | match word.trim().strip_prefix("publish:") {
@@ -192,8 +193,10 @@ impl Row for Grant {
         let version = *row.first().filter(|version| (1..=3).contains(*version))?;
         let mut row = RowReader::new(row, version)?;
         let publishes = if version == 3 { Label::read(row.bytes()?) } else { None };
-        let (hash, scopes) = (row.fixed(32)?.try_into().ok()?, Scopes(row.byte()?));
-        let (created, expires) = (UnixMillis(row.int()?), row.int()?);
+        let hash = row.fixed(32)?.try_into().ok()?;
+        let scopes = Scopes(row.byte()?);
+        let created = UnixMillis(row.int()?);
+        let expires = row.int()?;
         let tenant = Some(Owner::read(row.rest())?).filter(|owner| !owner.is_operator());
         Some(Self {
             hash,
@@ -219,7 +222,8 @@ pub fn weakening(current: &Pin, new: &Pin, defaults: ReplicationFactors) -> Opti
         let factors = pin.options.replication.or(defaults);
         (factors.min.cast_unsigned(), factors.max.cast_unsigned())
     };
-    let ((min, max), (new_min, new_max)) = (copies(current), copies(new));
+    let (min, max) = copies(current);
+    let (new_min, new_max) = copies(new);
     if end(new) < end(current) {
         Some("make a pin expire sooner")
     } else if new_min < min || new_max < max {

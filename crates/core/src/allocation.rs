@@ -34,7 +34,8 @@ pub fn allocate(
         return Ok(kept);
     }
     let fresh: Vec<PeerId> = candidates.iter().filter(|p| !current.contains(p)).copied().collect();
-    let (needed, wanted) = (min - usable.len(), max - usable.len());
+    let needed = min - usable.len();
+    let wanted = max - usable.len();
     if fresh.len() < needed {
         return Err(Rejection::NotEnoughPeers { needed, wanted, available: fresh.len() });
     }
@@ -70,7 +71,8 @@ mod tests {
     #[test]
     fn a_current_peer_that_is_no_candidate_does_not_count_towards_the_minimum() {
         let p = peers(5);
-        let (current, alive) = (&p[..2], &p[1..]);
+        let current = &p[..2];
+        let alive = &p[1..];
         let between = |min, max| ReplicationPolicy::Between { min, max };
         // One of the two allocated peers is still alive. That satisfies a minimum of one, so the allocation is kept.
         assert_eq!(allocate(between(1, 3), current, alive).unwrap(), p[..2]);

@@ -115,7 +115,8 @@ impl Contents {
 }
 
 fn count<T: Table>(view: &dyn Snapshot, counts: fn(&T::Row) -> bool) -> Result<u64, StoreError> {
-    let (mut cursor, mut count) = (Cursor::prefix(Tree::Tables, T::SPEC.prefix.as_bytes()), 0);
+    let mut cursor = Cursor::prefix(Tree::Tables, T::SPEC.prefix.as_bytes());
+    let mut count = 0;
     while !cursor.is_done() {
         let page = cursor.next_page_of(view, MAX_PAGE)?;
         count += page.iter().filter_map(stored::typed::<T>).filter(|(_, row)| counts(row)).count() as u64;

@@ -31,7 +31,8 @@ impl ByteSize {
             (1024, ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"])
         };
         let power = bytes.max(1).ilog(base);
-        let (unit, scale) = (units.get(power as usize).unwrap_or(&""), u128::from(base.pow(power)));
+        let unit = units.get(power as usize).unwrap_or(&"");
+        let scale = u128::from(base.pow(power));
         let hundredths = (u128::from(bytes) * 100 + scale / 2) / scale;
         match (hundredths / 100, hundredths % 100) {
             (whole, 0) if is_decimal || power == 0 => format!("{whole} {unit}"),

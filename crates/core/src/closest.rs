@@ -57,7 +57,8 @@ mod tests {
     #[test]
     fn each_peer_lists_the_ones_closer_than_itself() {
         let cid = Cid::try_from(C1).unwrap();
-        let (a, b) = (A.parse().unwrap(), B.parse().unwrap());
+        let a = A.parse().unwrap();
+        let b = B.parse().unwrap();
         let closer = |me: &PeerId, peers: &[PeerId]| -> Vec<PeerId> {
             Closeness::new(me, peers).closer(&cid).copied().collect()
         };

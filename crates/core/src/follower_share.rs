@@ -105,7 +105,8 @@ impl Space {
                     _ => continue,
                 }
             }
-            (self.used, self.stored) = (self.used.saturating_add(self.cost(&candidate)), stored);
+            self.used = self.used.saturating_add(self.cost(&candidate));
+            self.stored = stored;
             change.take.push(candidate);
         }
         // A large pin that had to go may have left room for the small ones that went before it.
@@ -192,8 +193,8 @@ mod tests {
     #[test]
     fn a_share_of_any_sizes_comes_to_rest_and_follows_its_limit() {
         for follower in 0..50 {
-            let (all, mut held) =
-                (pins(follower, (0..300).map(|number| 1 << (number % 64))), BTreeSet::new());
+            let all = pins(follower, (0..300).map(|number| 1 << (number % 64)));
+            let mut held = BTreeSet::new();
             for limit in [100_000, 3000, 1 << 30] {
                 settle(&all, &mut held, limit);
                 assert!(held.iter().map(|pin| pin.size).sum::<u64>() > limit * 9 / 10);

@@ -102,7 +102,8 @@ pub fn print(duration: Duration) -> String {
         return format!("{}{unit}", decimal(nanos, scale));
     }
     let minute = 60_000_000_000;
-    let (minutes, seconds) = (nanos / minute, decimal(nanos % minute, 1_000_000_000));
+    let minutes = nanos / minute;
+    let seconds = decimal(nanos % minute, 1_000_000_000);
     match (minutes / 60, minutes % 60) {
         (0, 0) => format!("{seconds}s"),
         (0, m) => format!("{m}m{seconds}s"),
@@ -119,7 +120,8 @@ pub fn print_short(duration: Duration) -> String {
 
 /// Formats `nanos / scale` as a decimal number without trailing zeros.
 fn decimal(nanos: u128, scale: u128) -> String {
-    let (whole, fraction) = (nanos / scale, nanos % scale);
+    let whole = nanos / scale;
+    let fraction = nanos % scale;
     if fraction == 0 {
         return whole.to_string();
     }

@@ -78,7 +78,8 @@ impl Invitation {
     /// [`WordError`].
     pub fn read(text: &str) -> Result<Self, WordError> {
         // Allocated once, so that no copy of the secret stays behind.
-        let (mut letters, mut rest) = (Zeroizing::new(String::with_capacity(text.len())), text);
+        let mut letters = Zeroizing::new(String::with_capacity(text.len()));
+        let mut rest = text;
         while let Some(next) = rest.chars().next() {
             let filler = FILLERS.iter().find_map(|filler| rest.strip_prefix(filler));
             letters.extend(
@@ -112,7 +113,8 @@ impl Invitation {
     fn decode(mut row: RowReader<'_>) -> Option<Self> {
         let secret = row.bytes()?.try_into().ok().map(ClusterSecret::from_bytes);
         let pass = row.bytes()?.try_into().ok().map(Zeroizing::new);
-        let (peer, mut addresses) = (PeerId::from_bytes(row.bytes()?).ok()?, Vec::new());
+        let peer = PeerId::from_bytes(row.bytes()?).ok()?;
+        let mut addresses = Vec::new();
         while !row.is_empty() {
             addresses.push(row.bytes()?.to_vec().try_into().ok()?);
         }
@@ -126,7 +128,8 @@ mod tests {
 
     #[test]
     fn a_word_survives_a_mail_and_every_damage_is_noticed() {
-        let (secret, pass) = (Some(ClusterSecret::from_bytes([7; 32])), Some(Zeroizing::new([9; 16])));
+        let secret = Some(ClusterSecret::from_bytes([7; 32]));
+        let pass = Some(Zeroizing::new([9; 16]));
         let addresses = vec!["/ip4/192.0.2.1/tcp/9096".parse().unwrap()];
         let word = Invitation { secret, peer: PeerId::random(), addresses, pass }.word();
         let mailed = format!(" \"{}\r\n{}\"\n", &word[..72], &word[72..]);

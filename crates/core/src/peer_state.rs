@@ -208,11 +208,12 @@ mod tests {
 
     #[test]
     fn only_a_peer_without_pings_and_answers_is_silent() {
-        let (relay, seconds) = (PeerId::random(), Duration::from_secs);
+        let relay = PeerId::random();
+        let seconds = Duration::from_secs;
         let [direct, relayed, limited] =
             [Path::Direct, Path::Relayed(relay), Path::Limited(relay)].map(Connectivity::working);
-        let (none, failing) =
-            (Connectivity::default(), Connectivity { unresponsive_for: Some(seconds(5)), ..direct });
+        let none = Connectivity::default();
+        let failing = Connectivity { unresponsive_for: Some(seconds(5)), ..direct };
         let [fresh, old] = [1, 9].map(|age| Ping::Valid { age: seconds(age) });
         for (connectivity, ping, reachability, is_running, is_partitioned) in [
             (direct, Ping::Missing, Direct, false, false),

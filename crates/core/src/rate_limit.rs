@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn turns_follow_each_other_and_only_a_short_pause_is_made_up_for() {
-        let (mut pacer, start) = (Pacer::default(), Instant::now());
+        let mut pacer = Pacer::default();
+        let start = Instant::now();
         let at = |second| start + Duration::from_secs(second);
         let turns = [0, 0, 5, 66].map(|second| pacer.reserve(at(second), 2000, 1000, MINUTE));
         assert_eq!(turns, [at(0)..at(2), at(2)..at(4), at(4)..at(6), at(66)..at(68)]);

@@ -133,7 +133,8 @@ mod tests {
 
     #[test]
     fn a_secret_is_read_as_it_was_pasted() {
-        let (digits, secret) = ("ab".repeat(32), ClusterSecret::from_bytes([0xab; 32]));
+        let digits = "ab".repeat(32);
+        let secret = ClusterSecret::from_bytes([0xab; 32]);
         let (first, second) = digits.split_at(40);
         for text in [format!("{digits}\r\n"), format!("\"{digits}\","), format!("{first}\n  {second}\n")] {
             assert_eq!(ClusterSecret::parse_hex(&text), Ok(secret.clone()));

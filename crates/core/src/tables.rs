@@ -26,7 +26,7 @@ pub(crate) use staged::staged_version;
 pub use trusting::{Restriction, Voucher};
 pub use watch::Watch;
 
-use crate::{PeerId, capability::Capability};
+use crate::{PeerId, release::Release};
 
 /// Who may have the rows of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,8 +57,8 @@ pub struct Spec {
     pub prefix: &'static str,
     /// Who may have its rows.
     pub audience: Audience,
-    /// What the writers must know before it is written.
-    pub capability: Capability,
+    /// The release that all writers must run before it is written.
+    pub needs: Release,
     /// What becomes of its tombstones.
     pub tombstones: Tombstones,
     /// Merges another version of a row into the first. It must be commutative, associative and idempotent.

@@ -173,12 +173,15 @@ impl Row for Tenant {
 
     fn decode(row: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(row, 1)?;
-        let (quota, replication, max_requests) = (Quota::read(&mut row)?, row.optional()?, row.optional()?);
-        let (is_suspended, created, removed) =
-            (row.byte()? != 0, UnixMillis(row.int()?), row.optional()?.map(UnixMillis));
+        let quota = Quota::read(&mut row)?;
+        let replication = row.optional()?;
+        let max_requests = row.optional()?;
+        let is_suspended = row.byte()? != 0;
+        let created = UnixMillis(row.int()?);
+        let removed = row.optional()?.map(UnixMillis);
         // A row of 0.4.0 ends here.
-        let (data_since, replication_changed) =
-            (row.int().map_or(created, UnixMillis), row.optional().flatten().map(UnixMillis));
+        let data_since = row.int().map_or(created, UnixMillis);
+        let replication_changed = row.optional().flatten().map(UnixMillis);
         Some(Self {
             quota,
             replication,

@@ -163,7 +163,8 @@ mod tests {
 
     /// Returns a peer that has two writers, and has reached the first.
     fn half_reached() -> (Touch, [PeerId; 2]) {
-        let (mut touch, peers) = (Touch::new(START, PATIENCE), [PeerId::random(), PeerId::random()]);
+        let mut touch = Touch::new(START, PATIENCE);
+        let peers = [PeerId::random(), PeerId::random()];
         assert!(touch.observe(START, &[(peers[0], true), (peers[1], false)].into()));
         assert!(touch.has_met_nobody() && touch.to_reach(START) == [peers[0]]);
         touch.on_asked(START, &peers[0], true);
@@ -182,7 +183,8 @@ mod tests {
 
     #[test]
     fn a_peer_that_has_waited_alone_vouches_for_nothing_and_falls_behind_when_it_hears_of_more_writers() {
-        let (mut touch, writer) = (Touch::new(START, PATIENCE), PeerId::random());
+        let mut touch = Touch::new(START, PATIENCE);
+        let writer = PeerId::random();
         touch.observe(START, &[(writer, false)].into());
         let later = START.plus(2 * PATIENCE);
         touch.on_heard_of(later, &writer);

@@ -77,12 +77,15 @@ struct State {
     bootstrap: Option<BTreeSet<PeerId>>,
     /// See [`TrustSet::note_contact`].
     is_in_touch: bool,
+    /// Whether this peer knew no other writer at its start, or when it was last in touch. All are new to it then.
+    is_finding_its_cluster: bool,
 }
 
 impl State {
     fn is_stranger(&self, peer: &PeerId) -> bool {
         let familiar = self.record.familiar.as_ref().filter(|familiar| !familiar.is_empty());
         !self.is_in_touch
+            && !self.is_finding_its_cluster
             && !self.vouched.contains_key(peer)
             && familiar.is_some_and(|all| !all.contains(peer))
     }
@@ -111,8 +114,9 @@ impl TrustSet {
             set.follow(&record.rows);
             set.state.write().record.is_accepted = record.is_accepted;
         }
-        set.state.write().record.familiar =
-            record.as_ref().map_or(Some(BTreeSet::new()), |record| record.familiar.clone());
+        let familiar = record.as_ref().map_or(Some(BTreeSet::new()), |record| record.familiar.clone());
+        set.state.write().is_finding_its_cluster = familiar.as_ref().is_some_and(BTreeSet::is_empty);
+        set.state.write().record.familiar = familiar;
         *set.saved.lock() = record;
         set
     }
@@ -226,6 +230,11 @@ impl TrustSet {
         self.state.read().is_restricted
     }
 
+    /// Returns whether `trusted_peers` is a list, and not `*`.
+    pub fn has_list(&self) -> bool {
+        self.configured != Trust::Everyone
+    }
+
     /// Returns whom this peer trusts now.
     pub fn effective(&self) -> Trust {
         if self.configured == Trust::Everyone && !self.is_restricted() {
@@ -279,7 +288,17 @@ impl TrustSet {
         let mut state = self.state.write();
         state.is_in_touch = is_in_touch;
         if is_in_touch || state.record.familiar.is_none() {
-            state.record.familiar = Some(writers.into_iter().collect());
+            let familiar = BTreeSet::from_iter(writers);
+            state.is_finding_its_cluster = familiar.is_empty();
+            state.record.familiar = Some(familiar);
+        }
+    }
+
+    /// Records the writers that a new peer meets. If it stops before it is in touch, it must not trust everybody at its next start.
+    pub fn note_met(&self, writers: impl IntoIterator<Item = PeerId>) {
+        let mut state = self.state.write();
+        if state.is_finding_its_cluster {
+            state.record.familiar.get_or_insert_default().extend(writers);
         }
     }
 

@@ -120,7 +120,8 @@ impl Follower {
 
     /// Locks the follower's folder. Fails immediately if it is already locked.
     fn lock(&self) -> Result<ExecutionLock, FollowError> {
-        let (program, name) = (self.program, self.name.clone());
+        let program = self.program;
+        let name = self.name.clone();
         ExecutionLock::acquire(&self.base).map_err(|LockError { path, cause }| match cause {
             LockCause::Held => FollowError::Held { path, program, name },
             cause => FollowError::Lock { path, cause, program },

@@ -90,7 +90,8 @@ pub fn init(
     if options.public && options.ipfs() != IpfsKind::Embedded {
         return Err(InitError::PublicKubo);
     }
-    let (without_flags, environment) = (environment, &with_domains(options, environment)?);
+    let without_flags = environment;
+    let environment = &with_domains(options, environment)?;
     let is_piped = |path: Option<&Path>| path == Some(Path::new("-")) && !std::io::stdin().is_terminal();
     if is_piped(options.credentials_file.as_deref())
         && is_piped(options.join.as_ref().map(|word| word.0.as_ref()))
@@ -137,7 +138,8 @@ pub fn init(
         }
     }
 
-    let (old, had_file) = (Config::stored(base), Config::file(base).is_ok());
+    let old = Config::stored(base);
+    let had_file = Config::file(base).is_ok();
     // Loading saves the identity that an old `service.json` has inside it.
     let new_identity =
         match Identity::path(base).exists() || Identity::load(base, &Environment::default()).is_ok() {

@@ -46,7 +46,8 @@ pub(crate) async fn visit(
         (visit_at(secret, peer, address).await, address.clone())
     };
     let mut attempts = FuturesUnordered::from_iter(addresses.iter().map(attempt));
-    let (mut causes, mut refusal) = (Vec::new(), None);
+    let mut causes = Vec::new();
+    let mut refusal = None;
     while let Some((outcome, address)) = attempts.next().await {
         match outcome {
             Ok(calls) => return Ok((calls, address)),

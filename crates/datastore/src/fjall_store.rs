@@ -271,8 +271,9 @@ impl Datastore for FjallStore {
             let mut key = Vec::new();
             for write in writes {
                 engine.keys.write_key(write.tree, &write.key, &mut key);
-                let (space, key, value) =
-                    (Space::of(write.tree), Slice::from(&key[..]), write.value.map(Slice::from));
+                let space = Space::of(write.tree);
+                let key = Slice::from(&key[..]);
+                let value = write.value.map(Slice::from);
                 if latest_rows::is_read_soon(write.tree) {
                     // If the commit fails, no view of this engine ever gets its number.
                     engine.latest.note(marker.number, key.clone(), value.clone());

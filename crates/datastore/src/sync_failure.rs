@@ -94,7 +94,8 @@ impl SyncFailure {
 /// Copies a file with plain reads and writes. `fs::copy` might create a reflink, sharing the very disk blocks that were
 /// never written.
 fn copy_synced(from: &Path, to: &Path) -> io::Result<()> {
-    let (mut source, mut target) = (File::open(from)?, File::create(to)?);
+    let mut source = File::open(from)?;
+    let mut target = File::create(to)?;
     let mut part = vec![0; PART];
     let mut len = 0;
     loop {

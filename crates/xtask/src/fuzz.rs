@@ -51,10 +51,12 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
     names.retain(|name| options.only.is_empty() || options.only.contains(name));
     let target = cargo::target()?;
-    let (program, found) = (build(&target)?, target.join("corpus"));
+    let program = build(&target)?;
+    let found = target.join("corpus");
     for names in names.chunks(thread::available_parallelism().map_or(1, usize::from)) {
         thread::scope(|scope| {
-            let (program, folders) = (&program, [&found, &corpus]);
+            let program = &program;
+            let folders = [&found, &corpus];
             let start = |name| scope.spawn(move || fuzz(program, name, folders, options.seconds));
             for worker in Vec::from_iter(names.iter().map(String::as_str).map(start)) {
                 println!("{}", worker.join().map_err(|_| "a worker panicked")??);
@@ -85,7 +87,8 @@ fn fuzz(program: &Path, name: &str, [found, seeds]: [&PathBuf; 2], seconds: u64)
         return Err(format!("{name}: {}\n{log}", output.status).into());
     }
     let stat = |key: &str| log.lines().find_map(|line| line.strip_prefix(key)).unwrap_or("?").trim();
-    let (runs, peak) = (stat("stat::number_of_executed_units:"), stat("stat::peak_rss_mb:"));
+    let runs = stat("stat::number_of_executed_units:");
+    let peak = stat("stat::peak_rss_mb:");
     Ok(format!("{name}: {runs} runs in {seconds} s, peak {peak} MB"))
 }
 

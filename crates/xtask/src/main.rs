@@ -25,7 +25,7 @@ enum Task {
     /// Run a tier of tests, and name what this machine lacks for it (`cargo full-check` runs all)
     Test(tiers::Options),
     /// Build the previous release from Git, and run the rolling upgrades from it
-    Upgrade(upgrade::Options),
+    Upgrade,
     /// Simulate clusters with random faults, in virtual time
     Simulate(Tool),
     /// Simulate power cuts of real peers. Needs strace
@@ -65,7 +65,7 @@ fn run(task: Task) -> Result<ExitCode> {
     match task {
         Task::Quickstart(options) => quickstart::run(&options)?,
         Task::Test(options) => return tiers::run(&options),
-        Task::Upgrade(options) => upgrade::run(&options)?,
+        Task::Upgrade => upgrade::run()?,
         Task::Simulate(tool) => cargo::run_tool("simulate", tool.release, &tool.arguments)?,
         Task::Powercut(tool) => cargo::run_tool("powercut", tool.release, &tool.arguments)?,
         Task::RaftStorm(tool) => cargo::run_tool("raft-storm", tool.release, &tool.arguments)?,

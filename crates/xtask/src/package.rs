@@ -15,7 +15,7 @@ use platform::Platform;
 use std::{env, fs, path::PathBuf, process::Command};
 
 const NAME: &str = "ipfs-cluster-rs";
-const VERSION: &str = include_str!("../../../cluster-service/suite-version").trim_ascii();
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 const PROGRAMS: [&str; 3] = ["cluster-service", "cluster-ctl", "cluster-follow"];
 
 #[derive(clap::Args)]
@@ -57,7 +57,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
 
     let name = format!("{NAME}-{VERSION}-{}-linux", platform.architecture());
-    let (prefix, time) = (work.join(&name), time());
+    let prefix = work.join(&name);
+    let time = time();
     tree::fill(&prefix, &programs, platform)?;
     let mut files = vec![format!("{name}.tar.gz")];
     output(
@@ -94,7 +95,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 
 /// Builds the programs, and returns their folder.
 fn build(platform: Platform) -> Result<PathBuf> {
-    let (mut build, mut folder) = (cargo(&["build", "--release", "--locked"]), target()?);
+    let mut build = cargo(&["build", "--release", "--locked"]);
+    let mut folder = target()?;
     if platform.is_foreign() {
         platform.cross_compile(&mut build);
         folder.push(platform.triple());

@@ -115,7 +115,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 
 /// Publishes, changes and rolls back a site, each through another peer. Returns its address.
 fn show_publishing(peers: &[Peer<'_>], folder: &Path) -> Result<String> {
-    let (first, second) = ("<h1>Hello</h1>", "<h1>Hello again</h1>");
+    let first = "<h1>Hello</h1>";
+    let second = "<h1>Hello again</h1>";
     fs::create_dir(folder)?;
     let publish = |peer: &Peer<'_>, page: &str| {
         fs::write(folder.join("index.html"), page)?;
@@ -145,7 +146,8 @@ fn show_publishing(peers: &[Peer<'_>], folder: &Path) -> Result<String> {
 fn show_healing(peers: &mut [Peer<'_>], folder: &Path) -> Result<()> {
     let files = fs::read_dir(folder)?.map(|file| Ok(file?.path())).collect::<Result<Vec<_>>>()?;
     println!("» adding {} files with two copies each, on peer-0 and peer-2", files.len());
-    let (holders, mut cids) = ([peers[0].id()?, peers[2].id()?].join(","), Vec::new());
+    let holders = [peers[0].id()?, peers[2].id()?].join(",");
+    let mut cids = Vec::new();
     let is_offered = |metric| Result::Ok(peers[0].ctl(&["health", "metrics", metric])?.lines().count() == 3);
     until("all peers offer space", || Ok(is_offered("freespace")? && is_offered("tag:group")?))?;
     for file in &files {
@@ -158,7 +160,8 @@ fn show_healing(peers: &mut [Peer<'_>], folder: &Path) -> Result<()> {
         "» killing peer-2 for good (kill -9); its copies are replaced after 3 s of silence, in real life after 30 min"
     );
     peers[2].kill();
-    let (began, mut shown) = (Instant::now(), None);
+    let began = Instant::now();
+    let mut shown = None;
     until("the copies are back", || {
         let lacking = peers[0].health("below_minimum")?;
         if shown.replace(lacking) != Some(lacking) {
@@ -183,7 +186,9 @@ fn show_following(host: &Peer<'_>) -> Result<process::Daemon> {
 fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
     peers[0].show(&["health", "raft"])?;
     let lost = peers.iter().position(Peer::leads).ok_or("the cluster has no leader")?;
-    let (one, other, cid) = ((lost + 1) % 3, (lost + 2) % 3, "bafkqaaa");
+    let one = (lost + 1) % 3;
+    let other = (lost + 2) % 3;
+    let cid = "bafkqaaa";
     println!("» killing the leader, peer-{lost} (kill -9), and pinning through peer-{one}");
     peers[lost].kill();
     let began = Instant::now();

@@ -99,7 +99,8 @@ fn run_tests(options: &Options, report: &mut Report) -> Result<()> {
     if tiers.is_empty() {
         return Ok(());
     }
-    let (mut pooled, mut soak) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut pooled = Vec::new();
+    let mut soak = BTreeMap::<_, Vec<_>>::new();
     for program in TestProgram::build()? {
         for (name, reason) in program.tests(&options.filters)? {
             match classify(&program.package, &reason).map_err(|error| format!("{name}: {error}"))? {

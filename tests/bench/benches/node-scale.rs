@@ -42,7 +42,8 @@ async fn main() -> Result<()> {
 }
 
 fn open(folder: &Path) -> Result<Node> {
-    let (id, folder) = (PeerId::random(), folder.to_owned());
+    let id = PeerId::random();
+    let folder = folder.to_owned();
     let config = NodeConfig {
         id,
         folder,
@@ -72,7 +73,9 @@ async fn collect(node: &Node) -> Result<u64> {
 /// and reads.
 async fn many(folder: &Path, blocks: u64) -> Result<()> {
     let file = |seed| FileBlocks::random(seed, 10_000, 64);
-    let (mut node, began, mut roots) = (open(folder)?, Instant::now(), Vec::new());
+    let mut node = open(folder)?;
+    let began = Instant::now();
+    let mut roots = Vec::new();
     // The second file must stay pinned, and the last is unpinned.
     while node.figures().blocks < blocks || roots.len() < 3 {
         let file = file(roots.len() as u64 * 0x1234_5678_9abc)?;
@@ -106,7 +109,9 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
     for root in roots[..roots.len() / 5].iter().step_by(2) {
         node.unpin(*root).await?;
     }
-    let (kept, began, is_collected) = (file(0x1234_5678_9abc)?, Instant::now(), Cell::new(false));
+    let kept = file(0x1234_5678_9abc)?;
+    let began = Instant::now();
+    let is_collected = Cell::new(false);
     let collecting = async {
         let removed = collect(&node).await;
         is_collected.set(true);
@@ -140,12 +145,15 @@ async fn many(folder: &Path, blocks: u64) -> Result<()> {
 
 /// Adds and reads small files until `is_done`. Returns how many, and the longest time that one took.
 async fn add_and_read(node: &Node, is_done: &Cell<bool>) -> Result<(u64, Duration)> {
-    let (mut count, mut longest) = (0, Duration::ZERO);
+    let mut count = 0;
+    let mut longest = Duration::ZERO;
     while !is_done.get() {
-        let (file, began) = (FileBlocks::random((1 << 63) + count, 1, 8192)?, Instant::now());
+        let file = FileBlocks::random((1 << 63) + count, 1, 8192)?;
+        let began = Instant::now();
         file.add(node).await?;
         ensure!(file.count_in(node).await? == 1, "an added block is lost");
-        (count, longest) = (count + 1, longest.max(began.elapsed()));
+        count += 1;
+        longest = longest.max(began.elapsed());
     }
     Ok((count, longest))
 }
@@ -154,9 +162,11 @@ async fn add_and_read(node: &Node, is_done: &Cell<bool>) -> Result<(u64, Duratio
 async fn engines(folder: &Path) -> Result<()> {
     let files =
         (0..128).map(|seed| FileBlocks::random(seed << 40, 64, 256 << 10)).collect::<Result<Vec<_>>>()?;
-    let (packs, blobs) = (folder.join("packs"), folder.join("blobs"));
+    let packs = folder.join("packs");
+    let blobs = folder.join("blobs");
 
-    let (node, mut report) = (open(&packs)?, reporter(&packs)?);
+    let node = open(&packs)?;
+    let mut report = reporter(&packs)?;
     for file in &files {
         file.add(&node).await?;
     }
@@ -167,7 +177,8 @@ async fn engines(folder: &Path) -> Result<()> {
     collect(&node).await?;
     report("packs: half removed")?;
 
-    let (database, mut report) = (Database::builder(&blobs).open()?, reporter(&blobs)?);
+    let database = Database::builder(&blobs).open()?;
+    let mut report = reporter(&blobs)?;
     let options =
         || KeyspaceCreateOptions::default().with_kv_separation(Some(KvSeparationOptions::default()));
     let space = database.keyspace("blocks", options)?;

@@ -144,7 +144,9 @@ impl Connection {
     }
 
     async fn head(&mut self) -> Result<u16> {
-        (self.stream_error, self.etag, self.next_cursor) = (None, None, None);
+        self.stream_error = None;
+        self.etag = None;
+        self.next_cursor = None;
         let mut status = 0;
         while status < 200 {
             let first = self.line().await?;

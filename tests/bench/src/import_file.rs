@@ -22,7 +22,10 @@ pub(crate) fn write(path: &Path, seed: u64, count: u64) -> Result<()> {
     for index in 0..count {
         let metadata = if index.is_multiple_of(DESCRIBED) { "{\"group\":\"bench\"}" } else { "null" };
         let age = index / PER_SECOND;
-        let (day, hour, minute, second) = (age / 86_400 % 31 + 1, age / 3600 % 24, age / 60 % 60, age % 60);
+        let day = age / 86_400 % 31 + 1;
+        let hour = age / 3600 % 24;
+        let minute = age / 60 % 60;
+        let second = age % 60;
         writeln!(
             out,
             "{{\"replication_factor_min\":-1,\"replication_factor_max\":-1,\"name\":\"bench-{index:010}\",\

@@ -38,9 +38,11 @@ pub(crate) async fn measure(settings: &Settings) -> Result<Limits> {
     ];
     let server = Server::empty()?;
     for connections in [1, 16, 256] {
-        let (until, warm_up) = (Until::Time(time), Duration::from_millis(200));
+        let until = Until::Time(time);
+        let warm_up = Duration::from_millis(200);
         let load = Load { until, warm_up, ..Load::new(settings, server.address(), connections) };
-        let (mine, theirs) = (procfs::cpu_seconds(std::process::id())?, procfs::cpu_seconds(server.id())?);
+        let mine = procfs::cpu_seconds(std::process::id())?;
+        let theirs = procfs::cpu_seconds(server.id())?;
         let outcome = load.run().await?;
         let requests = outcome.next.max(1) as f64;
         lines.push(format!(

@@ -138,7 +138,8 @@ impl Peer {
 
     /// Runs `state import` or `state export` with `file`, and returns how long it took.
     pub(crate) async fn transfer(&self, command: &str, file: &Path) -> Result<Duration> {
-        let (name, began) = (file.to_str().context("the folder's name is not valid UTF-8")?, Instant::now());
+        let name = file.to_str().context("the folder's name is not valid UTF-8")?;
+        let began = Instant::now();
         self.run(&["state", command, "-f", name], TRANSFER_LIMIT).await?;
         Ok(began.elapsed())
     }

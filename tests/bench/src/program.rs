@@ -37,11 +37,9 @@ fn run(program: impl Future<Output = Result<ExitCode>>) -> ExitCode {
         .context("starting the runtime")
         .and_then(|runtime| {
             runtime.block_on(async {
-                let (mut interrupt, mut terminate, mut hang_up) = (
-                    signal(SignalKind::interrupt())?,
-                    signal(SignalKind::terminate())?,
-                    signal(SignalKind::hangup())?,
-                );
+                let mut interrupt = signal(SignalKind::interrupt())?;
+                let mut terminate = signal(SignalKind::terminate())?;
+                let mut hang_up = signal(SignalKind::hangup())?;
                 tokio::select! {
                     result = program => result,
                     _ = interrupt.recv() => Ok(ExitCode::from(INTERRUPTED)),

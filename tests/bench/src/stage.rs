@@ -102,7 +102,8 @@ impl Stage<'_> {
             let began = Instant::now();
             let mut daemon = large.peer.start_with_pins(settings.seed).await?;
             settle(&mut daemon).await?;
-            let (seconds, peak) = (began.elapsed().as_secs_f64(), procfs::peak_mib(daemon.id())?);
+            let seconds = began.elapsed().as_secs_f64();
+            let peak = procfs::peak_mib(daemon.id())?;
             let note = format!("first start: idle after {seconds:.0} s, RSS peak {peak:.0} MiB");
             results.note(self.suite.side, &note);
             daemon.stop().await?;
@@ -154,7 +155,9 @@ pub(crate) async fn settle(daemon: &mut Daemon) -> Result<()> {
 /// Like [`settle`], but looks more closely, and returns when the daemon became idle.
 pub(crate) async fn until_idle(daemon: &mut Daemon) -> Result<Instant> {
     let began = Instant::now();
-    let (mut since, mut looks, mut before) = (began, 0, procfs::cpu_seconds(daemon.id())?);
+    let mut since = began;
+    let mut looks = 0;
+    let mut before = procfs::cpu_seconds(daemon.id())?;
     loop {
         if began.elapsed() > SETTLE_LIMIT {
             bail!("timed out after {} s waiting for the daemon to become idle", SETTLE_LIMIT.as_secs());
@@ -163,7 +166,8 @@ pub(crate) async fn until_idle(daemon: &mut Daemon) -> Result<Instant> {
         daemon.check_alive()?;
         let used = procfs::cpu_seconds(daemon.id())?;
         if used - before > RESTING_SECONDS {
-            (since, looks) = (Instant::now(), 0);
+            since = Instant::now();
+            looks = 0;
         } else {
             looks += 1;
         }
@@ -173,7 +177,8 @@ pub(crate) async fn until_idle(daemon: &mut Daemon) -> Result<Instant> {
             if queued(daemon).await.is_ok_and(|queued| !queued) {
                 return Ok(since);
             }
-            (since, looks) = (Instant::now(), 0);
+            since = Instant::now();
+            looks = 0;
         }
     }
 }

@@ -75,7 +75,8 @@ mod tests {
 
     #[test]
     fn quantiles_are_those_of_all_merged_samples() {
-        let (mut low, mut high) = (Latencies::default(), Latencies::default());
+        let mut low = Latencies::default();
+        let mut high = Latencies::default();
         (1..=990).rev().for_each(|millis| low.record(Duration::from_millis(millis)));
         (991..=1000).for_each(|millis| high.record(Duration::from_millis(millis)));
         high.merge(&low);

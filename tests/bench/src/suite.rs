@@ -44,7 +44,8 @@ pub(crate) fn find(settings: &Settings) -> Result<Vec<Suite>> {
     if settings.only != Some(super::settings::Only::Go) {
         suites.push(ours(settings)?);
         if let Some(folder) = &settings.before {
-            let (service, ctl) = (folder.join("cluster-service"), folder.join("cluster-ctl"));
+            let service = folder.join("cluster-service");
+            let ctl = folder.join("cluster-ctl");
             suites.push(Suite { side: Side::Before, service, ctl }.checked()?);
         }
     }

@@ -40,7 +40,8 @@ impl ClosedNetwork {
     /// Works as [`OwnNetwork::enter`], and starts servers of the DHT that are relays too.
     pub fn enter(transport: &'static str, servers: usize) -> Option<Self> {
         // Nothing can be downloaded in there.
-        let (_, binary) = (Programs::build().unwrap(), KuboBinary::find_or_build(None).unwrap());
+        Programs::build().unwrap();
+        let binary = KuboBinary::find_or_build(None).unwrap();
         let own = OwnNetwork::enter().unwrap()?;
         let mut network =
             Self { servers: Vec::new(), bootstrap: Vec::new(), own, transport, binary, machines: 0.into() };
@@ -107,7 +108,8 @@ impl ClosedNetwork {
 
     /// Starts a peer with a public node, alone or in the cluster of `other`.
     pub fn peer(&self, other: Option<&TestPeer>, changed: &[(&str, &str)]) -> TestPeer {
-        let ([metrics], own) = (free_ports().unwrap().map(loopback), self.variables());
+        let [metrics] = free_ports().unwrap().map(loopback);
+        let own = self.variables();
         let mut variables: Vec<_> = own.iter().map(|(name, value)| (*name, value.as_str())).collect();
         variables.retain(|(name, _)| changed.iter().all(|(other, _)| other != name));
         variables.extend([

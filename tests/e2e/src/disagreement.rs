@@ -56,7 +56,8 @@ pub async fn disagreements_with(program: Program) {
 
     let two_topics = start_with(program, ("CLUSTER_CRDT_CLUSTERNAME", "another"));
     assert_blames(&two_topics, 1, OTHER_TOPIC).await;
-    let (trusting, joining) = (&one_sided.members[1], &two_topics.members[1]);
+    let trusting = &one_sided.members[1];
+    let joining = &two_topics.members[1];
     assert_eq!(logged(joining, START).len(), 1);
     assert!(logged(joining, START)[0].contains("cluster_name=\"ipfs-cluster\" trusted=everyone"));
     assert!(logged(trusting, OTHER_TOPIC).is_empty() && logged(joining, NOT_TRUSTED).is_empty());

@@ -71,7 +71,8 @@ impl FarApart {
 fn carry(from: Arc<Iface>, to: Arc<Iface>, delay: Duration, mbit: u64) {
     let (sender, packets) = mpsc::channel();
     thread::spawn(move || {
-        let (mut packet, mut busy_until) = ([0; 9100], Instant::now());
+        let mut packet = [0; 9100];
+        let mut busy_until = Instant::now();
         while let Ok(length) = from.recv(&mut packet) {
             let now = Instant::now();
             if busy_until < now + QUEUE {

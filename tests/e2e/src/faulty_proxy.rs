@@ -59,7 +59,8 @@ pub struct FaultyProxy {
 impl FaultyProxy {
     /// Forwards to `server`, which is a host and a port.
     pub fn start(server: String) -> Self {
-        let (listener, state) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::<Mutex<State>>::default());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let state = Arc::<Mutex<State>>::default();
         let proxy = Self { address: listener.local_addr().unwrap(), state: state.clone() };
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
@@ -100,9 +101,11 @@ impl FaultyProxy {
 }
 
 fn requests(mut client: &TcpStream, mut server: &TcpStream, state: &Mutex<State>) {
-    let (mut buffer, mut uploaded) = (vec![0; 64 << 10], 0);
+    let mut buffer = vec![0; 64 << 10];
+    let mut uploaded = 0;
     while let Ok(length @ 1..) = client.read(&mut buffer) {
-        let (bytes, mut state) = (&mut buffer[..length], state.lock().unwrap());
+        let bytes = &mut buffer[..length];
+        let mut state = state.lock().unwrap();
         state.traffic.requests += usize::from(bytes.starts_with(b"GET /"));
         state.traffic.uploaded += length;
         uploaded += length;

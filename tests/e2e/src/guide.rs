@@ -148,7 +148,8 @@ impl Machine {
         let mut path = programs.as_os_str().to_owned();
         path.push(":/usr/local/bin:/usr/bin:/bin");
         let mut parts = rest.split('/').skip(2);
-        let (host, port) = (parts.next().unwrap_or_default(), parts.nth(1).unwrap_or_default());
+        let host = parts.next().unwrap_or_default();
+        let port = parts.nth(1).unwrap_or_default();
         let variables = vec![("REST".to_owned(), rest.to_owned())];
         Ok(Self { folder: folder.to_owned(), path, variables, rest: format!("{host}:{port}"), daemon: None })
     }

@@ -48,7 +48,8 @@ pub fn heads_topic() -> String {
 /// Publishes as fast as possible until `count` messages have been sent, not counting messages dropped because the send
 /// queue was full.
 async fn flood(count: u64, dropped: impl Fn() -> u64, publish: impl Fn(u64)) {
-    let (before, mut published) = (dropped(), 0);
+    let before = dropped();
+    let mut published = 0;
     while published < count + (dropped() - before) {
         for _ in 0..BURST {
             publish(published);

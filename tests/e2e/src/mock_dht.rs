@@ -71,8 +71,8 @@ impl MockDht {
         let mut servers = Vec::new();
         for number in 0..count {
             let key = Keypair::ed25519_from_bytes(Sha256::digest(number.to_be_bytes()))?;
-            let (place, is_silent) =
-                (place_of(&key.public().to_peer_id().to_bytes()), number % 100 < silent_percent);
+            let place = place_of(&key.public().to_peer_id().to_bytes());
+            let is_silent = number % 100 < silent_percent;
             servers.push(Server { place, key, address: Multiaddr::empty(), is_silent });
         }
         servers.sort_by_key(|server| server.place);
@@ -81,7 +81,8 @@ impl MockDht {
             server.address =
                 Multiaddr::from(ip).with(Protocol::Tcp(if server.is_silent { SILENT_PORT } else { PORT }));
         }
-        let (network, runtime) = (Arc::new(Network { servers, records: Mutex::default() }), Runtime::new()?);
+        let network = Arc::new(Network { servers, records: Mutex::default() });
+        let runtime = Runtime::new()?;
         runtime.block_on(network.clone().listen())?;
         Ok(Self { network, _runtime: runtime })
     }
@@ -197,7 +198,8 @@ impl Network {
 /// Holds back what is written for a round trip.
 fn delayed(socket: TcpStream) -> tokio::io::Join<tokio::net::tcp::OwnedReadHalf, DuplexStream> {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    let ((reader, mut writer), (near, mut far)) = (socket.into_split(), tokio::io::duplex(64 << 10));
+    let (reader, mut writer) = socket.into_split();
+    let (near, mut far) = tokio::io::duplex(64 << 10);
     let (sent, mut arriving) = mpsc::channel(1024);
     tokio::spawn(async move {
         let mut bytes = [0; 4096];
@@ -236,7 +238,8 @@ async fn send(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> Result<
 }
 
 async fn receive(stream: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>> {
-    let (mut length, mut byte) = (0, [0]);
+    let mut length = 0;
+    let mut byte = [0];
     for shift in [0, 7, 14] {
         stream.read_exact(&mut byte).await?;
         length |= usize::from(byte[0] & 0x7f) << shift;

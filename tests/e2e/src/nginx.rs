@@ -25,7 +25,8 @@ pub struct Nginx {
 impl Nginx {
     /// `servers` gets nginx's folder, its two ports, and those of the peer.
     pub fn start(peer: &TestPeer, servers: impl Fn(&Path, [u16; 2], [u16; 2]) -> String) -> Self {
-        let (folder, ports) = (tempfile::tempdir().unwrap(), free_ports().unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let ports = free_ports().unwrap();
         let behind = ["CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", "CLUSTER_IPFSPROXY_LISTENMULTIADDRESS"];
         let servers = servers(folder.path(), ports, behind.map(|name| port_in(&peer.peer, name).unwrap()));
         Self::serve(folder, ports, &servers)

@@ -65,7 +65,8 @@ pub fn ctl(peer: &Service, arguments: &[&str]) -> Ran {
 /// Runs a script of bash in the peer's temporary folder, where `ctl` talks to the peer and `service` works on its
 /// folder. It ends at the first failure.
 pub fn script(peer: &TestPeer, text: &str) -> Ran {
-    let (programs, mut bash) = (Programs::build().unwrap(), Command::new("bash"));
+    let programs = Programs::build().unwrap();
+    let mut bash = Command::new("bash");
     let functions = r#"ctl() { "$CTL" --host "$REST" "$@"; }; service() { "$SERVICE" -c peer "$@"; }"#;
     bash.args(["-ec", &format!("{functions}\n{text}")]).current_dir(peer.path(""));
     bash.env("XDG_CACHE_HOME", peer.path("cache"));

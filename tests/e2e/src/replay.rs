@@ -81,7 +81,8 @@ async fn compare(session: &Session, peer: &TestPeer<MockKubo>) -> Result<Request
         .iter()
         .find(|entry| entry["id"] == id["id"])
         .context("GET /peers does not list the replayed peer")?;
-    let (listed, id) = (with_sorted_addresses(listed.clone()), with_sorted_addresses(id));
+    let listed = with_sorted_addresses(listed.clone());
+    let id = with_sorted_addresses(id);
     ensure!(listed == id, "GET /peers lists {listed}\nbut the peer itself reported {id}");
 
     // Our peer must not have made any blocks of its own.
@@ -122,7 +123,8 @@ fn entries(body: &str) -> Result<Vec<Value>> {
 
 /// Compares lines regardless of their order.
 fn same_lines<'a>(what: &str, found: &str, wanted: impl Iterator<Item = &'a str>) -> Result<()> {
-    let (mut found, mut wanted): (Vec<_>, Vec<_>) = (found.lines().collect(), wanted.collect());
+    let mut found: Vec<_> = found.lines().collect();
+    let mut wanted: Vec<_> = wanted.collect();
     found.sort_unstable();
     wanted.sort_unstable();
     let only = |here: &[&str], there: &[&str]| {

@@ -28,11 +28,9 @@ impl io::Read for Counted {
 
 /// Returns a port that leads to the REST API, and the count of its bytes in both directions.
 fn counted_api(peer: &TestPeer) -> (u16, Arc<AtomicU64>) {
-    let (listener, api, bytes) = (
-        TcpListener::bind("127.0.0.1:0").unwrap(),
-        port_in(&peer.peer, REST).unwrap(),
-        Arc::new(AtomicU64::new(0)),
-    );
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let api = port_in(&peer.peer, REST).unwrap();
+    let bytes = Arc::new(AtomicU64::new(0));
     let result = (listener.local_addr().unwrap().port(), Arc::clone(&bytes));
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
@@ -70,7 +68,8 @@ pub fn change_one_file(files: u64) {
         others.iter().chain([&first]).map(received).sum::<u64>()
     };
     let publish = |what| {
-        let (began, before) = (Instant::now(), among_peers());
+        let began = Instant::now();
+        let before = among_peers();
         let address = script(
             &first,
             &format!("REST=/ip4/127.0.0.1/tcp/{port}; ctl publish site site --rmin 2 --rmax 2"),

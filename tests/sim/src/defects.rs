@@ -171,11 +171,13 @@ impl Patch {
         let visible = |text: &str| -> (Vec<usize>, Vec<u8>) {
             text.bytes().enumerate().filter(|(_, byte)| !byte.is_ascii_whitespace()).unzip()
         };
-        let ((offsets, code), (_, find)) = (visible(text), visible(&self.find));
+        let (offsets, code) = visible(text);
+        let (_, find) = visible(&self.find);
         ensure!(!find.is_empty(), "`find` is empty");
         let starts: Vec<usize> = (0..code.len()).filter(|at| code[*at..].starts_with(&find)).collect();
         let [at] = starts[..] else { bail!("`{}` occurs {} times, not once", self.find, starts.len()) };
-        let (start, end) = (offsets[at], offsets[at + find.len() - 1] + 1);
+        let start = offsets[at];
+        let end = offsets[at + find.len() - 1] + 1;
         let put = self.put.replace("DEFECT", &format!("cluster_core::is_defect_on({defect:?})"));
         Ok([&text[..start], &put.replace("FOUND", &text[start..end]), &text[end..]].concat())
     }

@@ -25,8 +25,10 @@ pub struct Summary {
 
 impl AddAssign for Summary {
     fn add_assign(&mut self, other: Self) {
-        (self.faults, self.repairs) = (self.faults + other.faults, self.repairs + other.repairs);
-        (self.moved, self.ideal) = (self.moved + other.moved, self.ideal + other.ideal);
+        self.faults += other.faults;
+        self.repairs += other.repairs;
+        self.moved += other.moved;
+        self.ideal += other.ideal;
         self.rebalances += other.rebalances;
         self.worst_ratio = self.worst_ratio.max(other.worst_ratio);
         self.worst_spread = self.worst_spread.max(other.worst_spread);
@@ -36,7 +38,8 @@ impl AddAssign for Summary {
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { faults, repairs, rebalances, worst_ratio, .. } = self;
-        let (ratio, spread) = (self.moved as f64 / self.ideal.max(1) as f64, 100.0 * self.worst_spread);
+        let ratio = self.moved as f64 / self.ideal.max(1) as f64;
+        let spread = 100.0 * self.worst_spread;
         write!(
             f,
             "{faults} faults, {repairs} repairs; bytes moved: {ratio:.2} of the ideal, at worst {worst_ratio:.2}; \

@@ -55,7 +55,8 @@ impl<S: AddAssign + Default + Display + Send> Simulation<S> {
             println!("seed {seed}: {}", (self.play)(seed, Trace::On)?);
             return Ok(ExitCode::SUCCESS);
         }
-        let (first, seeds) = (arguments.first, arguments.seeds.unwrap_or(self.seeds));
+        let first = arguments.first;
+        let seeds = arguments.seeds.unwrap_or(self.seeds);
         let begin = Instant::now();
         let progress = |done: u64| {
             if done.is_multiple_of(500) {

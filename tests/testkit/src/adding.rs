@@ -149,7 +149,8 @@ impl FakeCluster {
 
 /// Returns the pieces that upload one file.
 pub fn file(path: &str, content: impl Into<bytes::Bytes>) -> [AddPiece; 2] {
-    let (path, attributes) = (path.into(), EntryAttributes::default());
+    let path = path.into();
+    let attributes = EntryAttributes::default();
     [AddPiece::File { path, attributes }, AddPiece::Bytes(content.into())]
 }
 

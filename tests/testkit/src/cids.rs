@@ -29,7 +29,9 @@ pub fn text_of(digest: &[u8; 32]) -> CidText {
     bytes[..4].copy_from_slice(&PREFIX);
     bytes[4..].copy_from_slice(digest);
     let mut text = [b'b'; CID_LENGTH];
-    let (mut held, mut bits, mut at) = (0u32, 0u32, 1);
+    let mut held = 0u32;
+    let mut bits = 0u32;
+    let mut at = 1;
     for byte in bytes {
         held = (held << 8) | u32::from(byte);
         bits += 8;
@@ -54,7 +56,9 @@ pub fn parse(text: &[u8]) -> Option<[u8; 32]> {
         return None;
     }
     let mut bytes = [0u8; 36];
-    let (mut held, mut bits, mut at) = (0u32, 0u32, 0);
+    let mut held = 0u32;
+    let mut bits = 0u32;
+    let mut at = 0;
     for letter in &text[1..] {
         let value = match letter {
             b'a'..=b'z' => letter - b'a',

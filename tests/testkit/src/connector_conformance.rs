@@ -21,7 +21,8 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 pub async fn check(ipfs: &dyn IpfsConnector) -> Result<()> {
     blocks(ipfs).await.context("blocks")?;
     pins(ipfs).await.context("pins")?;
-    let (id, space) = (ipfs.id().await?, ipfs.repo_stat().await?);
+    let id = ipfs.id().await?;
+    let space = ipfs.repo_stat().await?;
     ensure!(id.id == ipfs.id().await?.id && space.repo_size < space.storage_max, "{id:?} {space:?}");
     Ok(())
 }
@@ -96,8 +97,9 @@ async fn pins(ipfs: &dyn IpfsConnector) -> Result<()> {
 /// Says which part of the contract is broken.
 pub async fn check_collection(ipfs: &dyn IpfsConnector) -> Result<()> {
     let kept = ipfs.kept_blocks().context("uploads are not protected")?;
-    let (whole, top, garbage) =
-        (FileBlocks::random(5, 3, 1000)?, FileBlocks::random(6, 3, 1000)?, FileBlocks::random(7, 3, 1000)?);
+    let whole = FileBlocks::random(5, 3, 1000)?;
+    let top = FileBlocks::random(6, 3, 1000)?;
+    let garbage = FileBlocks::random(7, 3, 1000)?;
     whole.add(ipfs).await?;
     top.put(ipfs).await?;
     pin(ipfs, top.root, PinDepth::DIRECT).await?;

@@ -29,7 +29,8 @@ pub fn random_bytes(seed: u64, length: usize) -> Vec<u8> {
 /// # Errors
 /// If there are no blocks.
 pub fn chain_car(blocks: usize, size: usize) -> Result<(String, Vec<u8>)> {
-    let (mut next, mut sections) = (None::<LongCid>, Vec::new());
+    let mut next = None::<LongCid>;
+    let mut sections = Vec::new();
     for _ in 0..blocks {
         let link = next.map_or("null".to_owned(), |cid| format!(r#"{{"/":"{cid}"}}"#));
         let data = format!(r#"{{"next":{link},"text":"{}"}}"#, "x".repeat(size)).into_bytes();

@@ -17,7 +17,8 @@ use std::{fs, os::unix::fs::MetadataExt, path::Path, sync::Arc};
 
 /// Opens the node in `folder`, with a configuration that `change` has edited.
 pub fn try_open(folder: &Path, change: impl FnOnce(&mut NodeConfig)) -> Result<Node, IpfsError> {
-    let (id, folder) = (PeerId::random(), folder.to_owned());
+    let id = PeerId::random();
+    let folder = folder.to_owned();
     let mut config = NodeConfig {
         id,
         folder,

@@ -27,7 +27,8 @@ pub fn open_with(engine: EngineKind, folder: &Path, budget: u64) -> Result<Arc<d
 pub fn count_rows(folder: &Path) -> Result<[(Tree, usize); Tree::ALL.len()], OpenError> {
     let store = open(EngineKind::Fjall, folder)?;
     Ok(Tree::ALL.map(|tree| {
-        let (mut cursor, mut count) = (Cursor::all(tree), 0);
+        let mut cursor = Cursor::all(tree);
+        let mut count = 0;
         while !cursor.is_done() {
             count += cursor.next_page(&*store, MAX_PAGE).unwrap().len();
         }

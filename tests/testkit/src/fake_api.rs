@@ -261,7 +261,8 @@ fn added(
         };
         kept.push(piece);
         Ok(path.map(|path| {
-            let (cid, allocations) = (CID.to_owned(), vec![peer(1)]);
+            let cid = CID.to_owned();
+            let allocations = vec![peer(1)];
             AddReport::Added(AddedEntry {
                 path,
                 cid,
@@ -544,7 +545,8 @@ impl StatusApi for FakeApi {
         after: Option<Vec<u8>>,
         limit: usize,
     ) -> Answer<'_, FoundStatuses> {
-        let (named, bits) = (search.name.clone().unwrap_or_default(), statuses.bits());
+        let named = search.name.clone().unwrap_or_default();
+        let bits = statuses.bits();
         let call = format!("search_statuses {named:?} {bits} {scope:?} {after:?} {limit}");
         let answer = self.called(call).map(|()| {
             let (cids, next) = found(after, limit);

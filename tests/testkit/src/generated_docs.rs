@@ -42,8 +42,8 @@ pub fn check_classified(section: &str, header: &str, classified: impl IntoIterat
         names.split(", ").map(|name| (class.to_owned(), name.trim_matches('`').to_owned()))
     }));
     let actual = BTreeSet::from_iter(classified);
-    let (missing, wrong) =
-        (Vec::from_iter(actual.difference(&listed)), Vec::from_iter(listed.difference(&actual)));
+    let missing = Vec::from_iter(actual.difference(&listed));
+    let wrong = Vec::from_iter(listed.difference(&actual));
     assert!(
         missing.is_empty() && wrong.is_empty(),
         "docs/reference/security.md lacks {missing:?}, and is wrong about {wrong:?}"

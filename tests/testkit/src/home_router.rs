@@ -114,7 +114,8 @@ fn actions() -> String {
 
 fn answer_http(stream: TcpStream, outside: Ipv4Addr) {
     let mut reader = BufReader::new(stream);
-    let (mut first, mut length) = (String::new(), 0);
+    let mut first = String::new();
+    let mut length = 0;
     reader.read_line(&mut first).unwrap();
     loop {
         let mut line = String::new();

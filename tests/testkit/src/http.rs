@@ -131,7 +131,8 @@ impl Connection {
             |wanted: &str| headers.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone());
         let length = value("content-length").map_or(Ok(0), |length| length.parse())?;
         let is_chunked = value("transfer-encoding").is_some_and(|coding| coding == "chunked");
-        let (mut body, mut stream_error) = (Vec::new(), None);
+        let mut body = Vec::new();
+        let mut stream_error = None;
         if is_chunked {
             loop {
                 let size = usize::from_str_radix(&self.line()?, 16).context("size of a chunk")?;

@@ -445,7 +445,8 @@ impl Drop for Kubo {
 /// If it cannot be written.
 pub fn write_random(file: &Path, size: u64) -> Result<()> {
     // `io::copy` would be several times slower in a debug build.
-    let (mut random, mut file) = (File::open("/dev/urandom")?, File::create(file)?);
+    let mut random = File::open("/dev/urandom")?;
+    let mut file = File::create(file)?;
     let mut buffer = vec![0; 64 << 10];
     for start in (0..size).step_by(buffer.len()) {
         let length = (size - start).min(buffer.len() as u64) as usize;

@@ -94,7 +94,8 @@ impl Drop for NameServer {
 
 /// Answers a query; `None` if the packet is not a query.
 fn answer(packet: &[u8], known: &[(String, Record)]) -> Option<Vec<u8>> {
-    let (mut at, mut labels) = (12, Vec::new());
+    let mut at = 12;
+    let mut labels = Vec::new();
     loop {
         let length = usize::from(*packet.get(at)?);
         at += 1;

@@ -44,8 +44,10 @@ impl RemovableDisk {
     /// # Errors
     /// If that is not permitted.
     pub fn plug_in_empty(&mut self) -> Result<()> {
-        let (content, folder) = (tempfile::tempdir_in(&self.parent)?.keep(), self.folder());
-        let (device, began) = (folder.metadata()?.dev(), Instant::now());
+        let content = tempfile::tempdir_in(&self.parent)?.keep();
+        let folder = self.folder();
+        let device = folder.metadata()?.dev();
+        let began = Instant::now();
         let bindfs = self.bindfs.insert(Command::new("bindfs").arg("-f").args([&content, &folder]).spawn()?);
         while folder.metadata()?.dev() == device {
             ensure!(bindfs.try_wait()?.is_none() && began.elapsed() < LIMIT, "bindfs does not mount");

@@ -127,7 +127,8 @@ impl StoredState {
         let store = Generations::open(&base.join("store"), options)?.current()?;
         let mut trees = BTreeMap::new();
         for tree in Tree::ALL {
-            let (mut cursor, mut rows) = (Cursor::all(tree), Vec::new());
+            let mut cursor = Cursor::all(tree);
+            let mut rows = Vec::new();
             while !cursor.is_done() {
                 rows.extend(cursor.next_page(&*store, PAGE)?);
             }
@@ -160,7 +161,8 @@ impl StoredState {
         for tree in trees {
             let rows =
                 |state: &Self| state.0.get(tree).into_iter().flatten().cloned().collect::<BTreeMap<_, _>>();
-            let (here, there) = (rows(self), rows(other));
+            let here = rows(self);
+            let there = rows(other);
             let keys = here.keys().chain(there.keys().filter(|key| !here.contains_key(*key)));
             let changed = keys.filter(|key| here.get(*key) != there.get(*key));
             different.extend(changed.map(|key| name_of(*tree, key)));

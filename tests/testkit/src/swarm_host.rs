@@ -191,7 +191,8 @@ pub fn reserved_address() -> Multiaddr {
 impl Host {
     /// Starts a host that treats inbound streams as `on_stream` says.
     pub async fn with(config: SwarmConfig, on_stream: OnStream) -> Self {
-        let (heard, tasks) = (Arc::new(Recorder::default()), Tasks::new());
+        let heard = Arc::new(Recorder::default());
+        let tasks = Tasks::new();
         let protocols = Arc::new(Mutex::new(cluster_net::STREAM_PROTOCOLS));
         let streams = Streams {
             on_stream,

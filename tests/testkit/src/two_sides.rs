@@ -41,7 +41,8 @@ impl TwoSides {
     pub fn build_in(network: [u8; 3], left: u8, right: u8) -> Result<Self> {
         static BUILT: AtomicU32 = AtomicU32::new(0);
         ensure!(left + right <= MAX_MACHINES, "{} machines are too many", left + right);
-        let (pid, number) = (std::process::id(), BUILT.fetch_add(1, Ordering::Relaxed));
+        let pid = std::process::id();
+        let number = BUILT.fetch_add(1, Ordering::Relaxed);
         let tag = format!("c{pid}n{number}");
         // Use the carrier-grade NAT range (100.64.0.0/10), which is unlikely to collide with the host's own networks.
         let third = pid.wrapping_mul(8).wrapping_add(number);
@@ -54,7 +55,8 @@ impl TwoSides {
 
     /// Creates and connects the machines. Machines `0..left` go on the left side of the cable.
     fn join(&self, left: u8) -> Result<()> {
-        let (switch, tag) = (self.switch(), &self.tag);
+        let switch = self.switch();
+        let tag = &self.tag;
         for side in ["left", "right"] {
             ip(&format!("-n {switch} link add {side} type bridge"))?;
             ip(&format!("-n {switch} link set {side} up"))?;

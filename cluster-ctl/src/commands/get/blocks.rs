@@ -14,9 +14,6 @@ use std::{fmt, sync::Arc, time::Duration};
 /// A peer takes a request line of this length, whatever its settings.
 const MAX_QUERY: usize = 3500;
 
-/// How many blocks of a batch are asked for at once from a peer up to 0.4.0 that does not store them.
-const SINGLE_AT_ONCE: usize = 4;
-
 /// A peer may wait 45 s for a block that is still being uploaded.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -125,13 +122,7 @@ impl ContentSource for RestSource {
                     break;
                 }
             }
-            if blocks.is_empty() {
-                let alone = join_all(Vec::from_iter(
-                    cids.iter().take(SINGLE_AT_ONCE).map(|cid| self.client.block(cid)),
-                ))
-                .await;
-                blocks.extend(alone.into_iter().map_while(Result::ok).map(Some));
-            }
+
             Ok(blocks)
         })
     }

@@ -13,7 +13,8 @@ pub(super) async fn write<'a>(
     out: &mut dyn Destination,
 ) -> Result<(), Failure> {
     out.write_all(&car::car_header(&[root]).map_err(failed)?)?;
-    let (mut walk, mut written) = (Walk::new(root, true).repeating(), HashSet::new());
+    let mut walk = Walk::new(root, true).repeating();
+    let mut written = HashSet::new();
     let mut fetched = InOrder::new(blocks, &[root], DagScope::All, journal);
     while let Some(cid) = walk.next() {
         if walk.follow_inlined(&cid).map_err(failed)? || !written.insert(cid.to_bytes()) {

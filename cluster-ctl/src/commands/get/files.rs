@@ -100,7 +100,8 @@ impl Tree {
         let Entry { cid, staged, path } = &entry;
         let mut file = StagedFile::new(staged, is_taken);
         let block = blocks.get_for(*cid, &mut file).await?;
-        let (inspected, mut opened) = (as_entry(cid, &block)?, None);
+        let inspected = as_entry(cid, &block)?;
+        let mut opened = None;
         match &inspected.content {
             Content::Symlink(target) => {
                 let cleared = if is_taken { remove(staged) } else { Ok(()) };
@@ -196,7 +197,8 @@ fn as_entry(cid: &LongCid, block: &Bytes) -> Result<Inspected, Failure> {
 
 pub(super) async fn list(blocks: &Blocks<'_>, cid: &LongCid) -> Result<Vec<(OsString, Link)>, Failure> {
     let shards = &mut InOrder::new(blocks, &[*cid], DagScope::Shards, None);
-    let (mut listing, mut entries) = (Listing::new(*cid, shards.get(*cid).await?)?, Vec::new());
+    let mut listing = Listing::new(*cid, shards.get(*cid).await?)?;
+    let mut entries = Vec::new();
     while let Some(entry) = listing.next(shards).await? {
         entries.push(entry);
     }

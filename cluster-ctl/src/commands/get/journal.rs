@@ -91,7 +91,8 @@ impl<'a> Journal<'a> {
 
     /// The part `staged` of the block is written to the destination after `gap` other bytes.
     fn append(&mut self, gap: usize, staged: Range<usize>, block: &[u8]) -> io::Result<()> {
-        let (before, after) = (&block[..staged.start], &block[staged.end..]);
+        let before = &block[..staged.start];
+        let after = &block[staged.end..];
         let header =
             [gap, before.len(), staged.len(), after.len()].map(|length| (length as u32).to_be_bytes());
         [header.as_flattened(), before, after].iter().try_for_each(|part| self.writer.write_all(part))?;

@@ -50,7 +50,8 @@ impl Plan {
         let size = if start.is_dir() { 0 } else { size_in_bytes(blocks, &cid, content).await? };
         let mut open = vec![(cid, start, size)];
         while !open.is_empty() {
-            let (mut taken, next) = (Vec::new(), open.split_off(open.len().saturating_sub(AT_ONCE)));
+            let mut taken = Vec::new();
+            let next = open.split_off(open.len().saturating_sub(AT_ONCE));
             for (cid, path, size) in next {
                 if !args.car && path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
                     taken
@@ -142,7 +143,9 @@ fn check_space(path: &Path, bytes: u64) -> Result<(), Failure> {
     match platform::free_bytes(folder).filter(|free| *free < bytes) {
         None => Ok(()),
         Some(free) => {
-            let (bytes, folder, free) = (BinaryBytes(bytes), folder.display(), BinaryBytes(free));
+            let bytes = BinaryBytes(bytes);
+            let folder = folder.display();
+            let free = BinaryBytes(free);
             Err(failed(format!(
                 "it has {bytes}, and the disk of {folder} has only {free} free. --force tries anyway"
             )))

@@ -46,7 +46,8 @@ impl<'a> Retry<'a> {
         &self,
         ask: impl AsyncFn() -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        let (mut first_failure, mut delay) = (None, FIRST_DELAY);
+        let mut first_failure = None;
+        let mut delay = FIRST_DELAY;
         loop {
             let error = match ask().await {
                 Err(error) if is_transient(&error) && self.contact.get() != Contact::Never => error,

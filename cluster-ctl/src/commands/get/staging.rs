@@ -75,14 +75,16 @@ impl<'a> Staging<'a> {
     /// Takes over a folder in `parent` or makes one, and removes those that nobody will resume.
     fn begin(&self, parent: &Path) -> io::Result<Folder> {
         // Some file systems give the user's files another owner. A new folder shows which.
-        let (new, mut resumed) = (Folder::make(parent, &self.same_download)?, None);
+        let new = Folder::make(parent, &self.same_download)?;
+        let mut resumed = None;
         let owner = platform::owner_of(&new.path.metadata()?);
         for found in fs::read_dir(parent).into_iter().flatten().flatten() {
             let name = found.file_name().to_string_lossy().into_owned();
-            let Some(tags) = name.strip_prefix(PREFIX) else { continue };
+            if !name.starts_with(PREFIX) {
+                continue;
+            }
             let Some(folder) = Folder::take_over(found.path(), owner) else { continue };
-            // Releases up to 0.5.0 use no tags, and do not resume.
-            let is_useless = !tags.contains('-') || !is_worth_keeping([&folder]) || folder.has_expired();
+            let is_useless = !is_worth_keeping([&folder]) || folder.has_expired();
             if name.starts_with(&self.same_download) && resumed.is_none() {
                 resumed = Some(folder);
             } else if is_useless || name.starts_with(&self.same_destination) {

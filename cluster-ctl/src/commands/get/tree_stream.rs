@@ -50,7 +50,8 @@ impl TreeStream {
     }
 
     async fn receive(&mut self) -> Group {
-        let (mut group, mut bytes) = (Group::new(), 0);
+        let mut group = Group::new();
+        let mut bytes = 0;
         while group.len() < GROUP_BLOCKS
             && bytes < GROUP_BYTES
             && let Some(response) = &mut self.response

@@ -72,8 +72,8 @@ impl Text for ContentHealth {
         ] {
             writeln!(out, "  > {name:<20} : {count}")?;
         }
-        let (copies, bytes) =
-            (amount(self.moving_copies, ("copy", "copies")), BinaryBytes(self.moving_bytes));
+        let copies = amount(self.moving_copies, ("copy", "copies"));
+        let bytes = BinaryBytes(self.moving_bytes);
         writeln!(out, "moving: {copies}, {bytes}{}", if self.rebalancing { " (rebalancing)" } else { "" })?;
         if self.unclaimed_bytes > 0 {
             let size = BinaryBytes(self.unclaimed_bytes);

@@ -37,7 +37,8 @@ pub(super) async fn judge(session: &mut Session, cid: &str) -> Result<(), Failur
     let VerbosePinInfo { info, shards, .. } =
         session.client.status_with_activity(&cid, Scope::Cluster).await?;
     let holders = info.allocations.as_deref().unwrap_or_default();
-    let (mut daemons, mut problems) = (BTreeSet::new(), Vec::new());
+    let mut daemons = BTreeSet::new();
+    let mut problems = Vec::new();
     for (peer, on) in info.peers() {
         let is_holder = holders.is_empty() || holders.contains(peer);
         if (is_holder && on.status == TrackerStatus::Pinned) || on.has_complete_surplus() {
@@ -67,10 +68,8 @@ pub(super) async fn judge(session: &mut Session, cid: &str) -> Result<(), Failur
 
 impl Text for PinHealth {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (verdict, copies) = (
-            if self.safe { "SAFE" } else { "NOT SAFE" },
-            amount(self.copies, ("living copy", "living copies")),
-        );
+        let verdict = if self.safe { "SAFE" } else { "NOT SAFE" };
+        let copies = amount(self.copies, ("living copy", "living copies"));
         let is_of_shard = |shards: &ShardSummary| !shards.splitting && shards.fewest_copies == self.copies;
         let of = if self.shards.as_ref().is_some_and(is_of_shard) { " of its weakest shard" } else { "" };
         writeln!(out, "{verdict}: {} has {copies}{of}, and its minimum is {}", self.cid, self.minimum)?;

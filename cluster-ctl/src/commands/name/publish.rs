@@ -43,7 +43,8 @@ const READING: &str = "reading what to publish";
 const WAITING: &str = "waiting for the copies";
 
 pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<(), Failure> {
-    let (WhichName { name, tenant }, settings) = (&args.which, settings_of(args.settings)?);
+    let WhichName { name, tenant } = &args.which;
+    let settings = settings_of(args.settings)?;
     let names = session.client.names(tenant.as_deref());
     let (published, gateway) = match ipfs_path(&args.path)? {
         Some(path) => {
@@ -129,7 +130,8 @@ async fn upload(
         let problem = format!("{} has no files, and an empty folder is not published", path.display());
         return Err(Failure::client(READING, problem));
     }
-    let (gateway, output) = (find_gateway(session.client.clone()), RefCell::new(&mut session.output));
+    let gateway = find_gateway(session.client.clone());
+    let output = RefCell::new(&mut session.output);
     let Uploaded { answer, meter, .. } = Box::pin(upload.run(&session.client, &output, &publishing)).await?;
     let for_scripts = || format!("sent {} of {} bytes", meter.sent(), meter.handled());
     session.output.note(&if io::stderr().is_terminal() { meter.summary() } else { for_scripts() });
@@ -148,7 +150,9 @@ async fn report(
     name: &Name,
     gateway: JoinHandle<Option<String>>,
 ) -> Result<(), Failure> {
-    let (output, address, gateway) = (&mut session.output, &name.address, gateway.await.ok().flatten());
+    let output = &mut session.output;
+    let address = &name.address;
+    let gateway = gateway.await.ok().flatten();
     output.progress().end();
     if let Some(current) = name.versions.first() {
         let restores = current.restores.map(|earlier| format!(", as version {earlier}")).unwrap_or_default();
@@ -176,7 +180,8 @@ fn gateway_url(api: &Host, peer: api_types::Session) -> Option<String> {
         return Some(peer.gateway_url.trim_end_matches('/').to_owned());
     }
     let ["", _, ip, "tcp", port, ..] = Vec::from_iter(peer.gateway.split('/'))[..] else { return None };
-    let (ip, port) = (ip.parse::<IpAddr>().ok()?, port.parse().ok()?);
+    let ip = ip.parse::<IpAddr>().ok()?;
+    let port = port.parse().ok()?;
     match api {
         // On the user's machine, that address leads elsewhere.
         _ if ip.is_loopback()

@@ -129,7 +129,8 @@ async fn until_current(
     path: &IpfsPath,
     mut name: Name,
 ) -> Result<Name, Failure> {
-    let (mut waiting, before) = (Waiting::new(), name.versions.first().map(|current| current.time));
+    let mut waiting = Waiting::new();
+    let before = name.versions.first().map(|current| current.time);
     // A name that changes often may be fetching its next version already.
     while let Some(found) = &name.fetching
         && name.versions.first().map(|current| current.time) == before

@@ -57,7 +57,8 @@ pub(crate) struct PinEditArgs {
 pub(super) async fn edit(session: &mut Session, args: PinEditArgs) -> Result<(), Failure> {
     let Some(target) = &args.target else { return edit_selected(session, &args).await };
     args.selection.check_unused()?;
-    let (cid, waiting) = (parse_cid(target)?, WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?);
+    let cid = parse_cid(target)?;
+    let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
     let pin = session.client.edit_pin(&cid, &edit_options(&session.client, &args).await?).await?;
     waiting.finish(session, &pin).await
 }

@@ -30,14 +30,16 @@ pub(super) async fn pin_many(session: &mut Session, from: &Path, args: &PinAddAr
     let options = add_options(&session.client, args).await?;
     let mut list = open(from).map_err(reading)?;
     let mut failures = Failures::new(from, args.failed.clone())?;
-    let (mut pinned, mut skipped) = (0_u64, 0_u64);
+    let mut pinned = 0_u64;
+    let mut skipped = 0_u64;
     loop {
         let entries: io::Result<Vec<Entry>> = list.by_ref().take(PINS_PER_REQUEST).collect();
         let entries = entries.map_err(reading)?;
         if entries.is_empty() {
             break;
         }
-        let (mut cids, mut paths) = (Vec::new(), Vec::new());
+        let mut cids = Vec::new();
+        let mut paths = Vec::new();
         for entry in entries {
             match entry {
                 Entry::Note(note) => session.output.note(&format!("{}: {note}", from.display())),
@@ -82,7 +84,8 @@ async fn pin_cids(
     } else {
         session.client.replace_pins(&batch).await?
     };
-    let (mut answered, mut pinned) = (0, 0);
+    let mut answered = 0;
+    let mut pinned = 0;
     while let Some(outcome) = outcomes.next().await {
         let outcome = outcome?;
         // `outcome.line` is 1-based and relative to this batch.

@@ -43,7 +43,8 @@ pub(crate) fn open_with(from: &Path, is_entry: fn(&str) -> bool) -> io::Result<E
 fn entries(input: impl Read + Send + 'static, is_entry: fn(&str) -> bool) -> io::Result<Entries> {
     let mut input = BufReader::new(LineEnds::new(TextReader::new(input)));
     // The lines above the first CID, and the line that has it.
-    let (mut top, mut first) = (Vec::new(), String::new());
+    let mut top = Vec::new();
+    let mut first = String::new();
     while top.len() < MAX_TOP && input.read_line(&mut first)? > 0 {
         if json::begins(&first) || (!is_comment(&first) && is_entry(&first)) {
             break;

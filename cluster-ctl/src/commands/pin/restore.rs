@@ -30,8 +30,8 @@ pub(super) async fn list(
     since: Option<&str>,
     search: &SearchArgs,
 ) -> Result<(), Failure> {
-    let (cid, search) =
-        (cid.map(parse_cid).transpose()?.map(|cid| cid.to_string()), search::parse(search, "all")?);
+    let cid = cid.map(parse_cid).transpose()?.map(|cid| cid.to_string());
+    let search = search::parse(search, "all")?;
     let is_wanted = |RemovedPin { pin, .. }: &RemovedPin| {
         let finds = |search: &Search| {
             search.finds(&pin.options.name, pin.options.metadata.as_ref(), pin.first_pinned())
@@ -57,10 +57,11 @@ pub(super) async fn one(session: &mut Session, tenant: Option<&str>, cid: &str) 
     Ok(())
 }
 
-/// Says for each pin whether its content is still there. A peer of an earlier release cannot tell.
+/// Says for each pin whether its content is still there. A Go peer cannot tell.
 async fn presence(client: &Client, pins: impl Iterator<Item = &Pin>) -> Vec<Presence> {
     let cids = Vec::from_iter(pins.map(|pin| parse_cid(&pin.cid).ok()));
-    let (count, cids) = (cids.len(), Option::<Vec<_>>::from_iter(cids));
+    let count = cids.len();
+    let cids = Option::<Vec<_>>::from_iter(cids);
     let ask = async { client.presence(&cids?).await.ok()?.try_collect::<Vec<_>>().await.ok() };
     ask.await
         .into_iter()
@@ -103,9 +104,12 @@ pub(super) async fn since(session: &mut Session, tenant: Option<&str>, since: &s
         client.removed_of(tenant, Some(since)).await?.try_filter(|removed| ready(!had_expired(removed)));
     let mut batches =
         std::pin::pin!(all.err_into().map_ok(restore).try_buffer_unordered(AT_ONCE).chunks(AT_ONCE));
-    let (mut restored, mut doubtful, mut failed) = (0, 0, 0);
+    let mut restored = 0;
+    let mut doubtful = 0;
+    let mut failed = 0;
     while let Some(batch) = batches.next().await {
-        let (mut pins, mut fatal) = (Vec::new(), None);
+        let mut pins = Vec::new();
+        let mut fatal = None;
         for outcome in batch {
             match outcome {
                 Ok((_, Ok(pin))) => pins.push(pin),
@@ -146,14 +150,16 @@ struct Restorable {
 impl Text for Restorable {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         let RemovedPin { pin, removed_at, restorable_until, tenant } = &self.removed;
-        let (removed, until) = (removed_at.date_and_time(), restorable_until.date_and_time());
+        let removed = removed_at.date_and_time();
+        let until = restorable_until.date_and_time();
         let content = match self.content {
             Presence::Whole => "still there",
             Presence::Partial => "PARTLY GONE",
             Presence::Gone => "GONE",
             Presence::Unknown => "not known",
         };
-        let (cid, name) = (&pin.cid, &pin.options.name);
+        let cid = &pin.cid;
+        let name = &pin.options.name;
         let label = if tenant.is_empty() { "" } else { " | Tenant: " };
         writeln!(
             out,

@@ -77,7 +77,8 @@ impl SelectionArgs {
         let Session { client, output } = session;
         let listing = self.listing()?;
         let mut matches = listing.pins(client).await?;
-        let (mut cids, mut preview) = (Vec::new(), Vec::new());
+        let mut cids = Vec::new();
+        let mut preview = Vec::new();
         while let Some(found) = matches.try_next().await? {
             if self.dry_run {
                 output.object(&found)?;

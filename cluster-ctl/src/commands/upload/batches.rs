@@ -89,7 +89,9 @@ impl Batcher {
         };
         // The receiver goes only together with this future.
         _ = self.batches.send(Batch { items: std::mem::take(&mut self.items), stored, is_last }).await;
-        (self.bytes, self.max_bytes, self.began) = (0, MAX_BYTES.min(2 * self.max_bytes), Instant::now());
+        self.bytes = 0;
+        self.max_bytes = MAX_BYTES.min(2 * self.max_bytes);
+        self.began = Instant::now();
         // The connections run on this thread too.
         tokio::task::yield_now().await;
     }
@@ -117,7 +119,9 @@ impl Content {
         lookup: Lookup,
         batches: mpsc::Sender<Batch>,
     ) -> Result<(), Stop> {
-        let (items, cids, began) = (Vec::new(), Vec::new(), Instant::now());
+        let items = Vec::new();
+        let cids = Vec::new();
+        let began = Instant::now();
         let mut batcher = Batcher { lookup, batches, items, cids, bytes: 0, max_bytes: FIRST_BYTES, began };
         match self.options.format {
             AddFormat::Files => self.import_files(cache, &mut batcher).await?,
@@ -133,7 +137,9 @@ impl Content {
             wrap: self.options.wrap,
             ..AddRequest::default()
         };
-        let (mut importer, mut reader, mut has_files) = (Importer::new(&request)?, self.read(cache), false);
+        let mut importer = Importer::new(&request)?;
+        let mut reader = self.read(cache);
+        let mut has_files = false;
         while let Some(found) = reader.try_next().await.map_err(|error| self.unreadable(&error))? {
             has_files |= matches!(found, Found::Cached(..) | Found::Piece(AddPiece::File { .. }));
             match found {
@@ -163,8 +169,10 @@ impl Content {
             }
             _ => return Err(Stop::NoOffers),
         };
-        let (mut car, mut reader, mut root, mut bytes) =
-            (CarReader::new(MAX_BLOCK), self.read(&Arc::default()), None, 0);
+        let mut car = CarReader::new(MAX_BLOCK);
+        let mut reader = self.read(&Arc::default());
+        let mut root = None;
+        let mut bytes = 0;
         while let Some(found) = reader.try_next().await.map_err(|error| self.unreadable(&error))? {
             let Some(AddPiece::Bytes(piece)) = found.into_piece() else { continue };
             car.push(&piece);

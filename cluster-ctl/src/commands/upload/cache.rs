@@ -79,7 +79,8 @@ impl Links {
         if self.0.last().is_none_or(|last| last.len() + link.len() > SEGMENT) {
             self.0.push(Vec::with_capacity(SEGMENT));
         }
-        let (before, last) = ((self.0.len() - 1) * SEGMENT, self.0.last_mut()?);
+        let before = (self.0.len() - 1) * SEGMENT;
+        let last = self.0.last_mut()?;
         let place = u32::try_from(before + last.len()).ok()?;
         last.extend(link);
         Some(place)
@@ -117,7 +118,8 @@ impl Cache {
     }
 
     fn key(&self, name: &[u8], found: &Metadata) -> Option<Key> {
-        let (mut hasher, stamp) = (self.hasher.clone()?, platform::change_stamp(found)?);
+        let mut hasher = self.hasher.clone()?;
+        let stamp = platform::change_stamp(found)?;
         stamp.iter().for_each(|number| hasher.update(number.to_be_bytes()));
         Some(first_bytes(hasher.chain_update(name)))
     }
@@ -165,7 +167,8 @@ impl Cache {
     }
 
     pub(super) fn insert(&self, key: Key, link: &Link) {
-        let (cid, size) = (link.cid.to_bytes(), link.cumulative_size);
+        let cid = link.cid.to_bytes();
+        let size = link.cumulative_size;
         let mut state = self.state.lock();
         state.unwritten.extend(record(key, size, &cid));
         let Some(link) = state.links.push(size, &cid) else { return };
@@ -247,14 +250,19 @@ fn record(key: Key, size: u64, cid: &[u8]) -> Vec<u8> {
 
 /// Reads up to the first record that is damaged or cut off.
 fn load(file: File) -> State {
-    let (mut file, mut state) = (BufReader::new(file), State::default());
+    let mut file = BufReader::new(file);
+    let mut state = State::default();
     let mut next = || {
-        let (mut length, mut key, mut size, mut checksum) = ([0], ROOT, [0; 8], [0; 8]);
+        let mut length = [0];
+        let mut key = ROOT;
+        let mut size = [0; 8];
+        let mut checksum = [0; 8];
         [&mut length[..], &mut key, &mut size]
             .into_iter()
             .try_for_each(|field| file.read_exact(field))
             .ok()?;
-        let (mut cid, size) = (vec![0; length[0].into()], u64::from_be_bytes(size));
+        let mut cid = vec![0; length[0].into()];
+        let size = u64::from_be_bytes(size);
         file.read_exact(&mut cid).and_then(|()| file.read_exact(&mut checksum)).ok()?;
         let is_intact = record(key, size, &cid).ends_with(&checksum);
         is_intact.then_some((key, size, cid))

@@ -148,7 +148,8 @@ impl DiskReader {
     }
 
     fn file(&self, path: &Path, name: Vec<u8>) -> Result<(), Stop> {
-        let (failed, began) = (|error| with_path(path, error), SystemTime::now());
+        let failed = |error| with_path(path, error);
+        let began = SystemTime::now();
         let mut file = File::open(path).map_err(failed)?;
         let found = file.metadata().map_err(failed)?;
         // A change from now on gives the file another key, so an entry with torn content is never found.

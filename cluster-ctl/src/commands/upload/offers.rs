@@ -70,7 +70,8 @@ impl Offers {
     }
 
     async fn ask(&self, cids: &[LongCid], quick: bool) -> Result<Vec<bool>, Stop> {
-        let (is_supported, mut repeats) = (self.is_supported.load(Relaxed), 0..REPEATS);
+        let is_supported = self.is_supported.load(Relaxed);
+        let mut repeats = 0..REPEATS;
         if cids.is_empty() && is_supported {
             return Ok(Vec::new());
         }

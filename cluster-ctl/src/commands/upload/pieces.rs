@@ -20,7 +20,8 @@ impl Content {
     pub(super) fn read(&self, cache: &Arc<Cache>) -> BoxStream<'static, io::Result<Found>> {
         let sent = SentAttributes { mode: self.options.preserve_mode, mtime: self.options.preserve_mtime };
         let read = |local: Vec<Source>| {
-            let (selection, cache) = (self.selection.clone(), cache.clone());
+            let selection = self.selection.clone();
+            let cache = cache.clone();
             // Start reading only when the stream is polled. Otherwise the pieces would wait in memory while an earlier file
             // is still being downloaded.
             let begun = stream::once(async move { disk_reader::read(local, selection, sent, cache) });
@@ -33,7 +34,8 @@ impl Content {
             });
             groups.flatten().boxed()
         };
-        let (mut runs, mut local) = (Vec::new(), Vec::new());
+        let mut runs = Vec::new();
+        let mut local = Vec::new();
         for source in self.sources.iter().cloned() {
             match source {
                 Source::Web { url, name } => {

@@ -87,7 +87,8 @@ impl<'a> Sender<'a> {
         begins_at_once: bool,
         blocked: &'a Cell<Option<Instant>>,
     ) -> (Self, PendingBody) {
-        let ((parts, body), (car_root, last_write, small, recent)) = (mpsc::channel(4), Default::default());
+        let (parts, body) = mpsc::channel(4);
+        let (car_root, last_write, small, recent) = Default::default();
         (
             Self { parts, blocked, names_root, begins_at_once, car_root, last_write, small, recent },
             PendingBody(body),
@@ -101,7 +102,9 @@ impl<'a> Sender<'a> {
         meter: &UploadMeter,
         on_entry: impl Fn(AddedOutput) -> Result<(), Failure>,
     ) -> Result<AddedOutput, Stop> {
-        let (mut last_entry, mut last_skipped, mut is_sparse) = (None, None, false);
+        let mut last_entry = None;
+        let mut last_skipped = None;
+        let mut is_sparse = false;
         while let Some(Batch { items, stored, is_last }) = batches.recv().await {
             let mut stored =
                 stored.await.map_err(|error| Failure::client("offering blocks", error))??.into_iter();
@@ -123,7 +126,8 @@ impl<'a> Sender<'a> {
                             last_skipped.take().map_or(0, |before: Box<Block>| before.data.len() as u64),
                         );
                         if (is_stored || is_repeated) && !is_silent {
-                            (is_sparse, last_skipped) = (is_sparse || !is_repeated, Some(block));
+                            is_sparse = is_sparse || !is_repeated;
+                            last_skipped = Some(block);
                         } else {
                             self.write(*block, meter).await?;
                         }

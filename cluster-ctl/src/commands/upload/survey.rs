@@ -27,15 +27,19 @@ pub(crate) struct Survey {
 /// # Errors
 /// When an entry cannot be read, or is neither a file, a folder nor a symbolic link. The error lists these entries.
 pub(super) fn survey(sources: &[Source], selection: &Selection, cache: &Cache) -> Result<Survey, String> {
-    let (mut total, mut problems, mut notes) = (Some(0), Vec::new(), Vec::new());
-    let (mut hidden, mut has_files) = (Hidden::default(), false);
+    let mut total = Some(0);
+    let mut problems = Vec::new();
+    let mut notes = Vec::new();
+    let mut hidden = Hidden::default();
+    let mut has_files = false;
     for source in sources {
         let Source::Disk { path, name } = source else {
             total = total.zip(size_of_stream(source)).map(|(total, size)| total + size);
             continue;
         };
         if let Ok(target) = path.read_link() {
-            let (path, target) = (shown(path), shown(&target));
+            let path = shown(path);
+            let target = shown(&target);
             notes.push(format!(
                 "warning: {path} is a symbolic link: only the link is added, not the content of {target}"
             ));
@@ -112,7 +116,8 @@ fn shown(path: &Path) -> String {
 
 /// Checks that `entry` can be uploaded. Returns its size if it is a file, and 0 for a folder or symbolic link.
 fn checked_size(entry: &DirEntry, selection: &Selection) -> Result<u64, String> {
-    let (path, kind) = (shown(entry.path()), entry.file_type());
+    let path = shown(entry.path());
+    let kind = entry.file_type();
     if kind.is_dir() {
         if selection.is_recursive() {
             return Ok(0);

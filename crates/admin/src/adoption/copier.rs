@@ -119,8 +119,8 @@ impl<'a> Copier<'a> {
         mode: PinMode,
         progress: &Progress,
     ) -> Result<Option<Loss>, AdoptError> {
-        let (mut walk, mut loss) =
-            (Walk::new(cid_format::lengthen(root), mode == PinMode::Recursive), Loss::default());
+        let mut walk = Walk::new(cid_format::lengthen(root), mode == PinMode::Recursive);
+        let mut loss = Loss::default();
         loop {
             let is_needed = |cid: &LongCid| self.seen.borrow().get(&fingerprint(cid)) != Some(&true);
             let cids = Vec::from_iter(walk.by_ref().filter(is_needed).take(AT_ONCE));

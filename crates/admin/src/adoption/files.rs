@@ -23,7 +23,8 @@ const STEP: &str = "files ";
 
 /// Lists a folder; `None` if it is none, or has a block or an entry that cannot be used.
 async fn entries(dag: &Dag, path: &FilePath, cid: &Cid) -> Option<Vec<(FilePath, Cid)>> {
-    let (mut folder, mut entries) = (FolderReader::new(&lengthen(cid)), Vec::new());
+    let mut folder = FolderReader::new(&lengthen(cid));
+    let mut entries = Vec::new();
     while let Some(entry) = dag.next_entry(&mut folder).await.ok()? {
         let name = str::from_utf8(&entry.name).ok()?;
         entries.push((
@@ -129,7 +130,8 @@ impl Adoption<'_> {
 
     async fn find_losses(&self, dag: &Dag, root: Cid) -> Result<Vec<(FilePath, Loss)>, AdoptError> {
         let progress = Progress::of_pins_to_store("reading", 1);
-        let (mut waiting, mut losses) = (vec![(FilePath::default(), root)], Vec::new());
+        let mut waiting = vec![(FilePath::default(), root)];
+        let mut losses = Vec::new();
         while let Some((path, cid)) = waiting.pop() {
             if let Some(loss) = self.copier.copy(&cid, PinMode::Recursive, &progress).await? {
                 match entries(dag, &path, &cid).await {

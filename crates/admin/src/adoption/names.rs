@@ -24,14 +24,15 @@ fn label_for(name: &str, address: &str, taken: &HashSet<String>) -> String {
 
 impl Adoption<'_> {
     pub(super) async fn adopt_names(&self, keys: &[Key]) -> Result<(), AdoptError> {
-        let (mut lines, mut ours) = (self.peer.names(None).list().await?, HashMap::new());
+        let mut lines = self.peer.names(None).list().await?;
+        let mut ours = HashMap::new();
         while let Some(name) = lines.next().await.transpose()? {
             if name.tenant.is_empty() && !name.followed {
                 ours.insert(name.address.clone(), name);
             }
         }
-        let (taken, mut seen) =
-            (HashSet::from_iter(ours.values().map(|name| name.name.clone())), HashSet::new());
+        let taken = HashSet::from_iter(ours.values().map(|name| name.name.clone()));
+        let mut seen = HashSet::new();
         for Key { name, pair, last } in keys {
             let what = format!("the key {name:?}");
             let Some(pair @ (id, _)) = pair else {
@@ -67,16 +68,15 @@ impl Adoption<'_> {
     ) -> Result<(), AdoptError> {
         // No key has published once a second since 1970.
         let above_any = now().0 / 1000;
-        let (id, (known, path)) = (
-            pair.0,
-            match last {
-                Last::Record { sequence, path } => (*sequence, path),
-                _ if there.is_some() => return Ok(()),
-                Last::Nothing => return self.import(what, label, pair, 0).await.map(drop),
-                Last::Unknown => return self.import(what, label, pair, above_any).await.map(drop),
-            },
-        );
-        let (sequence, by_us) = (known.unwrap_or(above_any), |version| format!("version {version} {id}"));
+        let id = pair.0;
+        let (known, path) = match last {
+            Last::Record { sequence, path } => (*sequence, path),
+            _ if there.is_some() => return Ok(()),
+            Last::Nothing => return self.import(what, label, pair, 0).await.map(drop),
+            Last::Unknown => return self.import(what, label, pair, above_any).await.map(drop),
+        };
+        let sequence = known.unwrap_or(above_any);
+        let by_us = |version| format!("version {version} {id}");
         let done = format!("record {id} {} {path:?}", known.unwrap_or(0));
         if self.journal.has(&done) {
             return Ok(());

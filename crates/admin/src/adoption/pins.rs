@@ -82,7 +82,8 @@ fn copies(status: &GlobalPinInfo, id: &str) -> Copies {
 fn change_for(pin: &NamedPin, there: Option<PinOptions>, term: Term) -> BulkChange {
     let if_absent = there.is_none();
     let mut options = there.unwrap_or(PinOptions { mode: pin.mode, ..PinOptions::default() });
-    (options.expire_at, options.pin_update) = (Timestamp::ZERO, None);
+    options.expire_at = Timestamp::ZERO;
+    options.pin_update = None;
     if pin.mode == PinMode::Recursive {
         options.mode = pin.mode;
     }
@@ -111,10 +112,12 @@ impl Adoption<'_> {
     }
 
     async fn hold(&self, pins: &[NamedPin], term: Term, id: &str) -> Result<usize, AdoptError> {
-        let (progress, mut rest, mut made) =
-            (Progress::of_pins_to_store("reading", pins.len() as u64), pins.iter(), Vec::new());
+        let progress = Progress::of_pins_to_store("reading", pins.len() as u64);
+        let mut rest = pins.iter();
+        let mut made = Vec::new();
         while !rest.as_slice().is_empty() {
-            let (began, mut page) = (Instant::now(), Vec::new());
+            let began = Instant::now();
+            let mut page = Vec::new();
             let next = std::iter::from_fn(|| if began.elapsed() < PAGE_TIME { rest.next() } else { None });
             let mut copied = pin!(
                 stream::iter(next.take(PAGE))
@@ -189,8 +192,9 @@ impl Adoption<'_> {
             page.into_iter().partition(|copied| copied.change.is_some());
         if !new.is_empty() {
             let changes = Vec::from_iter(new.iter_mut().filter_map(|copied| copied.change.take()));
-            let (mut lines, mut outcomes, mut steps) =
-                (self.peer.change(&changes).await?, HashMap::new(), Vec::new());
+            let mut lines = self.peer.change(&changes).await?;
+            let mut outcomes = HashMap::new();
+            let mut steps = Vec::new();
             while let Some(outcome) = lines.next().await.transpose()? {
                 outcomes.insert(outcome.line, outcome);
             }
@@ -222,13 +226,14 @@ impl Adoption<'_> {
         id: &str,
     ) -> Result<usize, AdoptError> {
         let progress = Progress::of_pins_to_store("waiting for copies", waiting.len() as u64);
-        let (mut pinned, mut advanced) = (0, Instant::now());
+        let mut pinned = 0;
+        let mut advanced = Instant::now();
         while !waiting.is_empty() {
             let began = Instant::now();
             for page in std::mem::take(&mut waiting).chunks(STATUSES) {
                 let cids = Vec::from_iter(page.iter().map(|(cid, _)| *cid));
-                let (mut lines, mut told) =
-                    (self.peer.status_of(&cids, Scope::Cluster).await?, HashMap::new());
+                let mut lines = self.peer.status_of(&cids, Scope::Cluster).await?;
+                let mut told = HashMap::new();
                 while let Some(status) = lines.next().await.transpose()? {
                     told.insert(parse_cid(&status.cid).ok(), copies(&status, id));
                 }
@@ -238,7 +243,8 @@ impl Adoption<'_> {
                         .unwrap_or_else(|| Copies::Stuck("it has no status".to_owned()))
                     {
                         Copies::All => {
-                            (pinned, advanced) = (pinned + 1, Instant::now());
+                            pinned += 1;
+                            advanced = Instant::now();
                             progress.advance(1);
                         }
                         Copies::Stuck(why) if advanced.elapsed() >= PATIENCE => {

@@ -39,7 +39,9 @@ impl Adoption<'_> {
         held: &Holdings,
         id: &str,
     ) -> Result<Option<String>, AdoptError> {
-        let (unpinned, mut pins, mut left) = (self.find_unpinned(held).await?, Vec::new(), Vec::new());
+        let unpinned = self.find_unpinned(held).await?;
+        let mut pins = Vec::new();
+        let mut left = Vec::new();
         for cids in unpinned.split_inclusive(|cid| ends_list(cid)).flat_map(|cids| cids.chunks(MAX_LINKS)) {
             let with_pin = |list: Block| {
                 (

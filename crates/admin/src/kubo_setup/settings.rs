@@ -87,7 +87,8 @@ fn find_changed(path: &[&str], value: &Value, changed: &mut BTreeSet<String>) {
         }
         (_, Value::Array(items)) => items.iter().for_each(|item| find_changed(path, item, changed)),
         _ => {
-            let (name, Some(text)) = (path.join("."), text_of(value)) else { return };
+            let name = path.join(".");
+            let Some(text) = text_of(value) else { return };
             let is_default = DEFAULTS.iter().any(|(values, names)| {
                 values.split(' ').any(|it| it == text) && names.iter().any(|it| name.starts_with(it))
             });

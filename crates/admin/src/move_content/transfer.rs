@@ -57,7 +57,8 @@ pub(super) struct Transfer<'a> {
 
 impl<'a> Transfer<'a> {
     pub(super) fn new(store: &'a dyn Datastore, kubo: Kubo, node: Node, target: IpfsKind) -> Self {
-        let (kubo, node) = (Arc::new(kubo), Arc::new(node));
+        let kubo = Arc::new(kubo);
+        let node = Arc::new(node);
         let [from, to]: [Arc<dyn IpfsConnector>; 2] = match target {
             IpfsKind::Embedded => [kubo.clone(), node.clone()],
             IpfsKind::Kubo => [node.clone(), kubo.clone()],
@@ -116,7 +117,8 @@ impl<'a> Transfer<'a> {
                 return Ok(());
             }
             let copies = page.into_iter().map(async |tracked| {
-                let (cid, state) = (tracked.key.cid(), tracked.row.state);
+                let cid = tracked.key.cid();
+                let state = tracked.row.state;
                 if is_meant(state) {
                     let depth = match tracked.pin {
                         Some(pin) => pin.depth,
@@ -137,7 +139,9 @@ impl<'a> Transfer<'a> {
 
     /// Copies the pins that the store does not know to be here, as after an import of an older export.
     async fn copy_untracked(&self) -> LeftBehind {
-        let (mut untracked, mut staying, mut left) = (Vec::new(), Vec::new(), Vec::new());
+        let mut untracked = Vec::new();
+        let mut staying = Vec::new();
+        let mut left = Vec::new();
         for status in [IpfsPinStatus::Recursive, IpfsPinStatus::Direct] {
             let mut pins = self.from.pin_ls(status);
             while let Some(pin) = pins.try_next().await? {
@@ -198,7 +202,8 @@ impl<'a> Transfer<'a> {
 
     /// Returns the state of a CID on this peer, where one that was removed lately counts as being unpinned.
     fn state_of(&self, cid: &Cid) -> Result<Option<TrackedState>, StateError> {
-        let (view, key) = (self.store.snapshot()?, PinKey::from_cid(cid));
+        let view = self.store.snapshot()?;
+        let key = PinKey::from_cid(cid);
         Ok(match read::tracker_row(&*view, &key)? {
             Some(row) => Some(row.state),
             None => removed::get(&*view, &key, now())?.map(|_| TrackedState::UnpinQueued),
@@ -237,7 +242,8 @@ impl<'a> Transfer<'a> {
         let mut left = Vec::new();
         for (owner, root) in self.node.all().await?.into_iter().filter(|(_, root)| !is_empty_root(&root.cid))
         {
-            let (cid, is_operators) = (root.cid, owner.is_empty());
+            let cid = root.cid;
+            let is_operators = owner.is_empty();
             let whose = match is_operators {
                 true => "the operator".to_owned(),
                 false => owner.parse::<Owner>().map_or(owner, |tenant| tenant.to_string()),

@@ -68,7 +68,9 @@ async fn unixfs(
                 if let Ok(file @ Content::File(_)) =
                     inspect(&index.cid, &index.block).map(|index| index.content)
                 {
-                    (target, content, name) = (index, file, Some("index.html".to_owned()));
+                    target = index;
+                    content = file;
+                    name = Some("index.html".to_owned());
                 }
             }
             Err(GatewayError::Read(ReadError::NoEntry { .. })) => {}

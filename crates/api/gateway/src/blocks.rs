@@ -59,7 +59,8 @@ impl Blocks {
 
     /// Says that `path` below `root` is followed next, and what is likely to be read at its end.
     pub fn begin(&mut self, root: LongCid, path: Vec<u8>, scope: DagScope) {
-        (self.session, self.ahead) = (self.session.below(root), None);
+        self.session = self.session.below(root);
+        self.ahead = None;
         self.selector = Some(Arc::new(Selector { root, path, scope }));
     }
 
@@ -76,7 +77,8 @@ impl Blocks {
         if let Some(block) = cluster_unixfs::cid_format::built_in(&cid) {
             return Ok(block.into());
         }
-        let (session, deadline) = (&self.session, self.holders_deadline);
+        let session = &self.session;
+        let deadline = self.holders_deadline;
         let is_first = self.selector.as_ref().is_some_and(|selector| selector.root == cid);
         let searches_outside = self.parts.strangers.is_some();
         let read = async {

@@ -39,7 +39,8 @@ pub(crate) fn answer(
     blocks: Blocks,
 ) -> Result<Reply, GatewayError> {
     let CarOptions { scope, bytes: (first, last), repeats } = options;
-    let (dups, cid) = (if repeats { "y" } else { "n" }, target.cid);
+    let dups = if repeats { "y" } else { "n" };
+    let cid = target.cid;
     let etag = format!("W/\"{cid}.car.{scope:?}.{first}.{last}.{dups}\"");
     let mut reply = Version::tagged(etag).answer(&request.head.headers, || {
         let header =

@@ -73,7 +73,8 @@ pub(crate) async fn of_dag(
 ) -> Result<Reply, GatewayError> {
     let part = wanted(request, version, size)?;
     let bytes = part.clone().unwrap_or(0..size);
-    let (by_name, is_from_start) = (content_type::by_name(name), bytes.start == 0);
+    let by_name = content_type::by_name(name);
+    let is_from_start = bytes.start == 0;
     let looked_at = if by_name.is_some() { 0 } else { size.min(content_type::LOOKED_AT as u64) };
     // The start of the file decides its type, whichever range is asked for.
     let end = if is_from_start { bytes.end.max(looked_at) } else { bytes.end };

@@ -63,7 +63,8 @@ pub(crate) fn allow_all_origins(headers: &mut HeaderMap, methods: &'static str) 
 pub(crate) fn set_file_name(reply: &mut Reply, is_download: bool, name: &str) {
     let kind = if is_download { "attachment" } else { "inline" };
     let ascii = name.replace(|letter: char| !letter.is_ascii(), "_");
-    let (ascii, exact) = (encoded(ascii.as_bytes()), encoded(name.as_bytes()));
+    let ascii = encoded(ascii.as_bytes());
+    let exact = encoded(name.as_bytes());
     set(
         reply,
         header::CONTENT_DISPOSITION,

@@ -48,7 +48,9 @@ pub(crate) fn page(address: &Address, folder: &LongCid, mut blocks: Blocks) -> R
 }
 
 fn row(origin: &Origin, url: &str, FolderEntry { name, link }: &FolderEntry) -> String {
-    let (cid, in_url, size) = (link.cid.to_string(), in_path(name), size(link.cumulative_size));
+    let cid = link.cid.to_string();
+    let in_url = in_path(name);
+    let size = size(link.cumulative_size);
     let by_cid = page::link_to(origin, &cid, Some(name), &format!("{}…{}", &cid[..4], &cid[cid.len() - 4..]));
     format!(
         "<tr><td><a href=\"{url}/{in_url}\">{}</a></td><td>{by_cid}</td><td>{size}</td></tr>\n",

@@ -46,7 +46,8 @@ pub(crate) fn top(address: &Address, heading: &str, cid: &LongCid, formats: [&st
         Origin::Website(host) => format!("//{host}"),
     };
     let slash = if matches!(origin, Origin::Website(_)) { "/" } else { "" };
-    let (mut path, mut links) = (root.to_string(), format!("<a href=\"{base}{slash}\">{}</a>", root.text()));
+    let mut path = root.to_string();
+    let mut links = format!("<a href=\"{base}{slash}\">{}</a>", root.text());
     // Each link repeats the path before it, so only the first names of a very deep path get one.
     for (depth, name) in (1..).zip(names.iter().map(|name| escaped(name))) {
         path += &format!("/{name}");
@@ -71,7 +72,8 @@ pub(crate) fn top(address: &Address, heading: &str, cid: &LongCid, formats: [&st
 pub(crate) fn link_to(origin: &Origin, cid: &str, name: Option<&[u8]>, text: &str) -> String {
     // The name is encoded twice, as by Kubo. The conformance suite demands it.
     let query = name.map(|name| format!("?filename={}", encoded(encoded(name).to_string().as_bytes())));
-    let (query, mut more) = (query.unwrap_or_default(), "");
+    let query = query.unwrap_or_default();
+    let mut more = "";
     let url = match origin {
         Origin::Shared => format!("/ipfs/{cid}{query}"),
         Origin::Subdomain(host) => format!("//{host}/ipfs/{cid}{query}"),
@@ -91,7 +93,8 @@ pub(crate) fn of_document(address: &Address, target: &Target, format: &str) -> R
         page += &format!("<pre>{}</pre>\n", escaped(&target.block));
     }
     let links = links(&target.cid, &target.block).unwrap_or_default();
-    let (size, count) = (target.block.len(), links.len());
+    let size = target.block.len();
+    let count = links.len();
     page +=
         &format!("<table><thead><tr><th>{size} bytes of {format}. Links: {count}</th></tr></thead><tbody>\n");
     for cid in links.iter().take(MAX_LINKS).map(ToString::to_string) {

@@ -18,7 +18,8 @@ fn one(text: &str, size: u64) -> Option<Range<u64>> {
         ("", last_bytes) => size.saturating_sub(last_bytes.parse().ok()?)..size,
         (first, "") => first.parse().ok()?..size,
         (first, last) => {
-            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
+            let first: u64 = first.parse().ok()?;
+            let last: u64 = last.parse().ok()?;
             (first <= last).then(|| first..size.min(last.saturating_add(1)))?
         }
     })

@@ -121,7 +121,8 @@ impl<'a> GatewayRequest<'a> {
 
     /// If the header `Accept` chose the format, returns a URL that gives the same response without that header.
     pub(crate) fn url_with_format(&self) -> Option<String> {
-        let (format, uri) = (self.negotiated?, &self.head.uri);
+        let format = self.negotiated?;
+        let uri = &self.head.uri;
         let given = uri.query().unwrap_or_default();
         let mut query = form_urlencoded::Serializer::for_suffix(given.to_owned(), 0);
         for name in ["dups", "order", "version"] {
@@ -198,7 +199,7 @@ impl CarOptions {
 
 fn byte_range(text: &str) -> Option<(i64, i64)> {
     let (first, last) = text.split_once(':')?;
-    let (first, last): (i64, i64) =
-        (first.parse().ok()?, if last == "*" { i64::MAX } else { last.parse().ok()? });
+    let first: i64 = first.parse().ok()?;
+    let last: i64 = if last == "*" { i64::MAX } else { last.parse().ok()? };
     (first <= last || (first >= 0 && last < 0)).then_some((first, last))
 }

@@ -13,7 +13,8 @@ use percent_encoding::{CONTROLS, utf8_percent_encode};
 impl Route {
     /// Reads a request for one of the gateway's own hosts, or for a host without a DNSLink.
     pub(crate) fn of(head: &Parts, subdomain_hosts: &[String]) -> Result<Self, GatewayError> {
-        let (host, mut names) = (Host::of(head), names_of(head.uri.path()));
+        let host = Host::of(head);
+        let mut names = names_of(head.uri.path());
         if let Some(subdomain) = host.as_ref().and_then(|host| subdomain::split(host, subdomain_hosts)) {
             return subdomain.route(head, names);
         }
@@ -43,7 +44,8 @@ impl Route {
 
     /// Reads a request for a host that has a DNSLink. All paths belong to the site.
     pub(crate) fn of_website(head: &Parts, host: &Host<'_>, domain: Domain) -> Self {
-        let (origin, root) = (Origin::Website(host.whole.to_owned()), Root::Name(IpnsName::Domain(domain)));
+        let origin = Origin::Website(host.whole.to_owned());
+        let root = Root::Name(IpnsName::Domain(domain));
         Self::Content(Address { origin, root, names: names_of(head.uri.path()) }.into())
     }
 }

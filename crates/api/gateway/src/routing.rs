@@ -101,7 +101,8 @@ impl Gateway {
                 false => BodyError::Broken.into(),
             }
         })?;
-        let (record, name) = (IpnsRecord::verify(key, &bytes.to_bytes(), now())?, IpnsName::Key(key));
+        let record = IpnsRecord::verify(key, &bytes.to_bytes(), now())?;
+        let name = IpnsName::Key(key);
         if self.parts.denylist.denies_name(&name, b"") {
             return Err(NameError::Denied(name).into());
         }

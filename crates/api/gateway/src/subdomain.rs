@@ -52,8 +52,11 @@ pub(crate) fn redirect(
     names: &[Vec<u8>],
 ) -> Result<Route, GatewayError> {
     let is_secure = head.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
-    let (scheme, rest) = (if is_secure { "https" } else { "http" }, rest_of_url(head, names));
-    let (label, namespace, rest) = (label(root)?, root.namespace(), rest.strip_prefix('/').unwrap_or(&rest));
+    let scheme = if is_secure { "https" } else { "http" };
+    let rest = rest_of_url(head, names);
+    let label = label(root)?;
+    let namespace = root.namespace();
+    let rest = rest.strip_prefix('/').unwrap_or(&rest);
     Ok(Route::Redirect(
         StatusCode::MOVED_PERMANENTLY,
         format!("{scheme}://{label}.{namespace}.{gateway}/{rest}"),

@@ -141,7 +141,8 @@ impl Archive {
 
     /// Writes the header of an entry, and opens the entry.
     async fn add(&mut self, path: EntryPath, cid: LongCid) -> Result<(), GatewayError> {
-        let (text, (key, symlinks)) = (path.join(&b'/'), &self.symlinks);
+        let text = path.join(&b'/');
+        let (key, symlinks) = &self.symlinks;
         if text.len() > MAX_PATH || self.folders.len() > MAX_DEPTH || symlinks.len() > MAX_SYMLINKS {
             return Err(refused(&text, "is too long, too deep, or after too many symbolic links"));
         }
@@ -199,7 +200,8 @@ impl Archive {
 
 /// Returns the path of an entry. Its name may begin with `../`, as long as it stays below the top folder.
 fn joined(folder: &[Bytes], entry: &Bytes) -> Option<EntryPath> {
-    let (mut path, mut name) = (folder.to_vec(), &entry[..]);
+    let mut path = folder.to_vec();
+    let mut name = &entry[..];
     while let Some(rest) = name.strip_prefix(b"../").filter(|_| path.len() > 1) {
         path.pop();
         name = rest;

@@ -35,8 +35,10 @@ pub(crate) async fn follow(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> R
 
 /// Resolves `path` below `root`.
 pub async fn trace(blocks: &mut Blocks, root: LongCid, path: &[u8]) -> Result<Trail, GatewayError> {
-    let (mut resolver, mut cid, mut roots, mut proof) =
-        (Resolver::new(&root, path), root, vec![root], Vec::new());
+    let mut resolver = Resolver::new(&root, path);
+    let mut cid = root;
+    let mut roots = vec![root];
+    let mut proof = Vec::new();
     // A path through a raw block leads nowhere, like one through any other file.
     let no_folder = |error| match error {
         ReadError::Format(cid) => ReadError::NotAFolder(cid),

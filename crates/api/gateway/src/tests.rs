@@ -155,7 +155,8 @@ struct Client(Arc<Gateway>, #[expect(dead_code, reason = "it holds the records")
 
 impl Setup {
     fn start(&self) -> Client {
-        let (cluster, outside): (Arc<dyn ClusterNames>, _) = (Arc::new(Holder::default()), &self.outside);
+        let cluster: Arc<dyn ClusterNames> = Arc::new(Holder::default());
+        let outside = &self.outside;
         let parts = GatewayParts {
             local: self.own.clone(),
             reader: ContentReader::new(Some(self.own.clone()), None, Default::default()),
@@ -214,12 +215,14 @@ fn record(key: &Keypair, path: &str, sequence: u64) -> Vec<u8> {
 #[tokio::test]
 async fn each_site_has_one_origin_and_no_host_gets_into_a_response() {
     let mut setup = Setup::default();
-    let (own, other) = (&setup.own, setup.own.file("other"));
+    let own = &setup.own;
+    let other = setup.own.file("other");
     let site = own.folder(&[("a b", own.file("page"))]);
     setup.links = format!("my-site.example:/ipfs/{site}");
-    let (client, old) = (setup.start(), LongCid::new_v0(*site.hash()).unwrap());
-    let (own_host, moved) =
-        (format!("{site}.ipfs.gw.example:81"), format!("301 http://{site}.ipfs.gw.example:81/a%20b?x=1"));
+    let client = setup.start();
+    let old = LongCid::new_v0(*site.hash()).unwrap();
+    let own_host = format!("{site}.ipfs.gw.example:81");
+    let moved = format!("301 http://{site}.ipfs.gw.example:81/a%20b?x=1");
     client.expect("gw.example:81", &format!("/ipfs/{old}/a%20b?x=1"), &moved).await;
     client.expect(&format!("{old}.ipfs.gw.example:81"), "/a%20b?x=1", &moved).await;
     client
@@ -287,8 +290,11 @@ async fn the_rules_of_a_site_apply_on_its_own_origin_and_stay_inside_it() {
 #[tokio::test]
 async fn no_entry_of_an_archive_leaves_its_top_folder() {
     let setup = Setup::default();
-    let (own, client, long) = (&setup.own, setup.start(), "ä".repeat(100));
-    let (file, link) = (own.file("text"), own.symlink("/etc"));
+    let own = &setup.own;
+    let client = setup.start();
+    let long = "ä".repeat(100);
+    let file = own.file("text");
+    let link = own.symlink("/etc");
     let inner = own.folder(&[("../up", file), (&long, file)]);
     let good = own.folder(&[("inner", inner), ("link", link)]);
     let response = client.send(Request::get(format!("/ipfs/{good}?format=tar")), Vec::new()).await;
@@ -322,8 +328,10 @@ async fn no_entry_of_an_archive_leaves_its_top_folder() {
 #[tokio::test]
 async fn what_a_denylist_has_is_gone_in_every_form() {
     let mut setup = Setup::default();
-    let (own, key) = (&setup.own, Keypair::generate_ed25519());
-    let (block, page) = (own.file("bad"), own.file("page"));
+    let own = &setup.own;
+    let key = Keypair::generate_ed25519();
+    let block = own.file("bad");
+    let page = own.file("page");
     let sub = own.folder(&[("index.html", page)]);
     let site = own.folder(&[("block", block), ("page", page), ("sub", sub)]);
     setup.links = format!("site.example:/ipfs/{site},bad.example:/ipfs/{site},via.example:/ipns/bad.example");
@@ -347,9 +355,11 @@ async fn what_a_denylist_has_is_gone_in_every_form() {
 #[tokio::test]
 async fn only_the_newest_valid_record_is_taken_and_published() {
     let setup = Setup::default();
-    let (client, [key, other]) = (setup.start(), [(); 2].map(|()| Keypair::generate_ed25519()));
+    let client = setup.start();
+    let [key, other] = [(); 2].map(|()| Keypair::generate_ed25519());
     let [old, new] = ["old", "new"].map(|text| format!("/ipfs/{}", setup.own.file(text)));
-    let (path, endpoint) = (format!("/ipns/{}", name(&key)), format!("/routing/v1/ipns/{}", name(&key)));
+    let path = format!("/ipns/{}", name(&key));
+    let endpoint = format!("/routing/v1/ipns/{}", name(&key));
     client.expect("", &path, "503").await;
     client.expect("", &endpoint, "404").await;
     for (bytes, status) in [
@@ -377,8 +387,9 @@ async fn only_the_newest_valid_record_is_taken_and_published() {
 #[tokio::test]
 async fn strangers_are_asked_only_if_the_operator_says_so() {
     let mut setup = Setup::default();
-    let (held, foreign, key) =
-        (setup.own.file("held"), setup.outside.file("foreign"), Keypair::generate_ed25519());
+    let held = setup.own.file("held");
+    let foreign = setup.outside.file("foreign");
+    let key = Keypair::generate_ed25519();
     let bytes = record(&key, &format!("/ipfs/{held}"), 1);
     let published = IpnsRecord::verify(key.public().to_peer_id(), &bytes, cluster_runtime::now());
     setup.outside.records.lock().push(published.unwrap());

@@ -58,7 +58,9 @@ pub(crate) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
         None => service.import_settings.read(&service.daemon, &head.headers).await,
     };
     let AddQuery { mut request, kept, is_streamed } = query(&arguments, &settings)?;
-    (request.by, request.size, request.wrapper) = (caller(head), announced_size(&head.headers), given);
+    request.by = caller(head);
+    request.size = announced_size(&head.headers);
+    request.wrapper = given;
     let base = CidBase::of(&arguments)?;
     if let Some(name) = arguments.text(&["pin-name"]) {
         name.clone_into(&mut request.pin.name);
@@ -68,7 +70,8 @@ pub(crate) async fn add(service: &Arc<Service>, head: &Parts, body: Body) -> Res
     let silence = BodyTimeout::of(&head.extensions);
     // Go IPFS Cluster leaves `only-hash` to Kubo, which always streams.
     let is_streamed = is_streamed || request.only_hash;
-    let (sent, silence) = (SentAttributes::default(), silence.max(SILENCE_LIMIT));
+    let sent = SentAttributes::default();
+    let silence = silence.max(SILENCE_LIMIT);
     let pieces = match service.node {
         Some(_) => {
             attributes::applied(given, sent.note(pieces(body, form, silence, KeptAttributes::ALL), kept))

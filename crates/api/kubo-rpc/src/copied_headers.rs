@@ -89,7 +89,8 @@ impl CopiedHeaders {
     /// Returns the cached headers, or `None` if the caller should refresh them. After expiry, only the first caller
     /// gets `None`; the others get the stale headers during the refresh.
     fn current(&self) -> Option<HeaderMap> {
-        let (mut cached, now) = (self.cached.lock(), Instant::now());
+        let mut cached = self.cached.lock();
+        let now = Instant::now();
         let cached = cached.as_mut()?;
         if cached.until.is_some_and(|until| now >= until) {
             cached.until = Some(now + DELAY);

@@ -9,7 +9,7 @@ use http::{HeaderMap, StatusCode, header};
 use std::collections::BTreeMap;
 
 /// The release of Kubo whose API the proxy follows. Kubo's command line asks for it before every other call.
-pub(crate) const VERSION: &str = concat!("0.43.0-ipfs-cluster-", env!("CARGO_PKG_VERSION"));
+pub(crate) const VERSION: &str = concat!("0.43.0-ipfs-cluster-", cluster_core::go_cluster_version!());
 
 /// The repository version of that Kubo. Programs parse it as a number.
 const REPO_VERSION: &str = "18";

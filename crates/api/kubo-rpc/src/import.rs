@@ -44,7 +44,8 @@ pub(crate) async fn import(service: Arc<Service>, head: Parts, body: Body) -> Re
         return Ok(reply);
     }
     let lines = stream::unfold(Some(Lines::new(reply.into_body())), move |lines| {
-        let (service, template) = (service.clone(), template.clone());
+        let service = service.clone();
+        let template = template.clone();
         async move {
             let mut lines = lines?;
             match lines.next().await {

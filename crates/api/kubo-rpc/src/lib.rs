@@ -72,7 +72,7 @@ use std::{sync::Arc, time::Duration};
 use upstream::Upstream;
 
 /// The `Server` header for intercepted calls. Scripts detect the proxy by matching `ipfs-cluster/ipfsproxy`.
-const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", env!("CARGO_PKG_VERSION"));
+const SERVER: &str = concat!("ipfs-cluster/ipfsproxy/", cluster_core::go_cluster_version!());
 
 /// Settings of the proxy (reference/configuration.md#apiipfsproxy).
 #[derive(Debug, Clone)]
@@ -243,7 +243,8 @@ async fn respond(State(proxy): State<Arc<Proxy>>, request: Request) -> Reply {
         return reply;
     }
     origins::remove_signs_of_browser(&mut head);
-    let (method, mut reply) = (head.method.clone(), Box::pin(dispatch(&proxy, head, body)).await);
+    let method = head.method.clone();
+    let mut reply = Box::pin(dispatch(&proxy, head, body)).await;
     proxy.origins.cors.decorate(&method, Some(&origin), reply.headers_mut());
     reply
 }

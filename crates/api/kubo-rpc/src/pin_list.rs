@@ -40,7 +40,8 @@ pub(crate) async fn list(
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
-    let (mut selection, paths) = (Selection::of(&arguments)?, arguments.plain());
+    let mut selection = Selection::of(&arguments)?;
+    let paths = arguments.plain();
     // After an error the end is omitted, so that clients notice the truncation.
     let [start, end] = if selection.is_streamed { [None; 2] } else { [Some("{\"Keys\":{"), Some("}}\n")] };
     if !paths.is_empty() {
@@ -122,7 +123,8 @@ impl Selection {
 
     /// Returns whether the pin is selected. The internal pins of sharding never are.
     fn push_pin(&mut self, pin: &Pin, out: &mut Vec<u8>) -> bool {
-        let (kind, name) = (pin.depth.mode().name(), &pin.options.name);
+        let kind = pin.depth.mode().name();
+        let name = &pin.options.name;
         let is_selected = matches!(pin.kind, PinKind::Data | PinKind::Meta) && self.has(kind, name);
         if is_selected {
             self.push(&pin.cid, kind, name, out);
@@ -131,7 +133,8 @@ impl Selection {
     }
 
     fn push(&mut self, cid: &Cid, r#type: &str, name: &str, out: &mut Vec<u8>) {
-        let (cid, name) = (self.base.write(cid), self.has_names.then(|| name.to_owned()));
+        let cid = self.base.write(cid);
+        let name = self.has_names.then(|| name.to_owned());
         if self.is_streamed {
             return push_line(&ListedPin { cid: CidText::from(cid), name, r#type }, out);
         }

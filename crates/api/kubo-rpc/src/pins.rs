@@ -39,7 +39,8 @@ pub(crate) async fn add(
     head: &Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
-    let (mut template, arguments) = (template(head)?, Arguments::of(&head.uri));
+    let mut template = template(head)?;
+    let arguments = Arguments::of(&head.uri);
     // Kubo requests a direct pin with `recursive=false`, Go IPFS Cluster with `type=direct`. Accept both.
     if arguments.switch(&["recursive", "r"]) == Some(false) || arguments.text(&["type"]) == Some("direct") {
         template.pin.depth = PinDepth::DIRECT;
@@ -47,7 +48,8 @@ pub(crate) async fn add(
     if let Some(name) = arguments.text(&["n"]) {
         name.clone_into(&mut template.pin.options.name);
     }
-    let (template, base) = (&template, CidBase::of(&arguments)?);
+    let template = &template;
+    let base = CidBase::of(&arguments)?;
     let paths = paths(head, body).await?.into_iter();
     let cids = all(paths.map(|path| async move {
         let cid = resolve(service, head, &path).await?;
@@ -69,8 +71,8 @@ pub(crate) async fn remove(
     body: Body,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
-    let (only_direct, base) =
-        (arguments.switch(&["recursive", "r"]) == Some(false), CidBase::of(&arguments)?);
+    let only_direct = arguments.switch(&["recursive", "r"]) == Some(false);
+    let base = CidBase::of(&arguments)?;
     let paths = paths(head, body).await?.into_iter();
     let cids = all(paths.map(|path| async move {
         let cid = resolve(service, head, &path).await?;
@@ -89,7 +91,8 @@ pub(crate) async fn update(
     head: &Parts,
 ) -> Result<Reply, ProxyError> {
     let arguments = Arguments::of(&head.uri);
-    let (plain, base) = (arguments.plain(), CidBase::of(&arguments)?);
+    let plain = arguments.plain();
+    let base = CidBase::of(&arguments)?;
     let from =
         resolve(service, head, plain.first().ok_or(ProxyError::Missing { name: "from-path" })?).await?;
     let to = resolve(service, head, plain.get(1).ok_or(ProxyError::Missing { name: "to-path" })?).await?;

@@ -26,7 +26,8 @@ pub(crate) async fn parts(head: &Parts, mut body: Body) -> Result<Vec<u8>, Proxy
         return Ok(Vec::new());
     }
     let silence = BodyTimeout::of(&head.extensions);
-    let (mut form, mut text) = (Multipart::of(&head.headers)?, Vec::new());
+    let mut form = Multipart::of(&head.headers)?;
+    let mut text = Vec::new();
     loop {
         match form.next_event()? {
             Some(MultipartEvent::Data(bytes)) => text.extend_from_slice(&bytes),

@@ -32,9 +32,11 @@ pub(crate) async fn put(
     mut head: Parts,
     body: Body,
 ) -> Result<Reply, ProxyError> {
-    let (template, arguments) = (service.local_template(&head)?, Arguments::of(&head.uri));
+    let template = service.local_template(&head)?;
+    let arguments = Arguments::of(&head.uri);
     let is_on = |names| put == Put::Files && arguments.switch(names) == Some(true);
-    let (is_silent, base) = (is_on(&["silent"]), CidBase::of(&arguments)?);
+    let is_silent = is_on(&["silent"]);
+    let base = CidBase::of(&arguments)?;
     let pins = arguments.switch(&["pin"]) != Some(false) && !is_on(&["only-hash", "n"]);
     if put == Put::Files {
         // The cluster must learn the roots, and in the version in which the daemon pins them.

@@ -65,7 +65,8 @@ pub(crate) async fn collect_garbage(health: Arc<dyn HealthApi>, head: &Parts) ->
             Ok(outcomes) => outcomes,
             Err(error) => return vec![Err(ErrorChain(&error).to_string())],
         };
-        let (mut lines, mut errors) = (Vec::new(), Vec::new());
+        let mut lines = Vec::new();
+        let mut errors = Vec::new();
         for outcome in outcomes {
             for item in outcome.keys {
                 match item {

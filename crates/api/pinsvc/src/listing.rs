@@ -35,7 +35,8 @@ pub(crate) async fn list(service: &Service, mut query: ListQuery) -> Result<PinR
         async move { api.statuses.status(pin.key(), Scope::Cluster).await.map(|found| (created, pin, found)) }
     });
     let mut lookups = stream::iter(lookups).buffered(LOOKUPS.min(query.limit));
-    let (mut page, mut looked_at) = (Vec::new(), 0);
+    let mut page = Vec::new();
+    let mut looked_at = 0;
     while page.len() < query.limit
         && let Some(found) = lookups.next().await
     {

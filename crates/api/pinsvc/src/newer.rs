@@ -63,7 +63,8 @@ impl NewerPins {
             ..all_listed()
         };
         let is_between = |created: Created| created >= from && known.is_none_or(|known| created < known.from);
-        let (mut pins, mut after) = (known.map_or(0, |known| known.pins), None);
+        let mut pins = known.map_or(0, |known| known.pins);
+        let mut after = None;
         loop {
             let FoundPins { pins: found, next } = api.search_pins(search.clone(), after, PAGE).await?;
             pins += found.iter().filter(|pin| is_listed(pin) && is_between(Created::of(pin))).count() as u64;

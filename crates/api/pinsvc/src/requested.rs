@@ -57,7 +57,8 @@ impl Requested {
 
     /// Builds the pin of a new request. It has the options of `old` that the body leaves out.
     pub(crate) fn after(self, old: &Pin) -> Pin {
-        let (mut pin, options) = (Pin { depth: old.depth, ..Pin::new(self.cid) }, old.options.clone());
+        let mut pin = Pin { depth: old.depth, ..Pin::new(self.cid) };
+        let options = old.options.clone();
         pin.options = PinOptions {
             name: self.name.unwrap_or(options.name),
             origins: self.origins.unwrap_or(options.origins),

@@ -94,7 +94,8 @@ impl Requests {
     }
 
     pub(crate) async fn replace(&self, head: &Parts, body: &[u8]) -> Answer {
-        let (requested, old) = (Requested::read(body)?, self.find(head).await?);
+        let requested = Requested::read(body)?;
+        let old = self.find(head).await?;
         let mut pin = requested.after(&old.pin);
         // The holders then keep the old content until the new one is complete.
         pin.options.pin_update = Some(old.pin.cid).filter(|old| *old != pin.cid);
@@ -108,8 +109,9 @@ impl Requests {
 
     /// Reads all requests of the tenant, because the answer says how many match.
     pub(crate) async fn list(&self, query: &ListQuery) -> Answer {
-        let (mut pages, mut count, mut first) =
-            (self.claims.claims(query.cids.iter().cloned().collect()), 0, Vec::new());
+        let mut pages = self.claims.claims(query.cids.iter().cloned().collect());
+        let mut count = 0;
+        let mut first = Vec::new();
         let mut judged = 0;
         let mut unfinished = None;
         while let Some(mut claims) = pages.try_next().await? {

@@ -147,7 +147,8 @@ impl<'a> Selection<'a> {
             ..all_listed()
         };
         // Start with a small page, which is usually enough unless many pins were created in the same second.
-        let (mut after, mut limit) = (None, self.keep.min(PAGE));
+        let mut after = None;
+        let mut limit = self.keep.min(PAGE);
         loop {
             let found = self.service.cluster.pinset.search_pins(search.clone(), after, limit).await?;
             limit = PAGE;
@@ -175,7 +176,8 @@ impl<'a> Selection<'a> {
 
     /// Fills `self.hidden` with the queued, pinning or failed pins that the status filter excludes.
     async fn hide(&mut self) -> Result<(), ApiError> {
-        let (members, before) = (self.members(), self.query.before.filter(|_| self.query.search().is_none()));
+        let members = self.members();
+        let before = self.query.before.filter(|_| self.query.search().is_none());
         let mut pages = self
             .service
             .cluster
@@ -206,7 +208,8 @@ impl<'a> Selection<'a> {
 
     /// Collects the queued, pinning or failed pins that match the status filter.
     async fn find_unfinished(&mut self) -> Result<(), ApiError> {
-        let (mut seen, members) = (KeySet::default(), self.members());
+        let mut seen = KeySet::default();
+        let members = self.members();
         let mut pages = self
             .service
             .cluster
@@ -215,7 +218,8 @@ impl<'a> Selection<'a> {
         while let Some(page) = pages.next().await {
             let mut keys = Vec::new();
             for found in page? {
-                let (key, status) = (found.pin.key(), status::of_unfinished(&found, &members));
+                let key = found.pin.key();
+                let status = status::of_unfinished(&found, &members);
                 // A peer that is left out of the list may also be one that has not received the pin yet.
                 if status != Status::Pinned {
                     seen.insert(&key);
@@ -236,7 +240,8 @@ impl<'a> Selection<'a> {
     async fn find_unreported(&mut self, seen: &KeySet) -> Result<(), ApiError> {
         let created_from = Some(UnixMillis(now().0.saturating_sub(PROPAGATION_TIME.as_millis() as u64)));
         let search = PinSearch { created_from, order: SearchOrder::Newest, ..all_listed() };
-        let (mut recent, mut after) = (Vec::new(), None);
+        let mut recent = Vec::new();
+        let mut after = None;
         while recent.len() < PAGE {
             let FoundPins { pins, next } =
                 self.service.cluster.pinset.search_pins(search.clone(), after, PAGE).await?;

@@ -51,7 +51,9 @@ async fn client(address: SocketAddr, seconds: u64, connections: usize) {
         tasks.push(tokio::spawn(async move {
             let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
             stream.set_nodelay(true).unwrap();
-            let (request, mut buffer, mut count) = (request(), vec![0; 8192], 0u64);
+            let request = request();
+            let mut buffer = vec![0; 8192];
+            let mut count = 0u64;
             while Instant::now() < until {
                 stream.write_all(&request).await.unwrap();
                 // One read is enough: responses are small and written in one piece.
@@ -108,7 +110,8 @@ fn stream_pins(address: SocketAddr) {
     let mut line = String::new();
     reader.read_line(&mut line).unwrap();
     let first = started.elapsed();
-    let (mut bytes, mut buffer) = (0, vec![0; 1 << 20]);
+    let mut bytes = 0;
+    let mut buffer = vec![0; 1 << 20];
     loop {
         match reader.read(&mut buffer).unwrap() {
             0 => break,
@@ -172,7 +175,8 @@ fn main() {
         return client(arguments[1].parse().unwrap(), number(2) as u64, number(3));
     }
     let number = |i: usize, or: u64| arguments.get(i).map_or(or, |a| a.parse().unwrap());
-    let (seconds, connections) = (number(0, 5), number(1, 256) as usize);
+    let seconds = number(0, 5);
+    let connections = number(1, 256) as usize;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(async {
         routing().await;

@@ -52,8 +52,9 @@ async fn get_audit(Port(audit): Port<dyn AuditApi>, TenantMeant(tenant): TenantM
     let limit = query.get("limit").unwrap_or("100").parse().ok();
     let limit = limit.filter(|limit| (1..=AuditQuery::MAX_LIMIT).contains(limit));
     let limit = limit.ok_or_else(|| bad_request("limit must be a number from 1 to 1000"))?;
-    let (name, since, until) =
-        (query.get("name").map(str::to_owned), time(&query, "since")?, time(&query, "until")?);
+    let name = query.get("name").map(str::to_owned);
+    let since = time(&query, "since")?;
+    let until = time(&query, "until")?;
     let tenant = tenant.map(|tenant| tenant.as_str().to_owned());
     let trail = audit.read(AuditQuery { cid, name, since, until, tenant, limit }).await?;
     Ok(object(StatusCode::OK, &AuditTrail::from(trail)))

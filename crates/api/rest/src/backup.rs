@@ -75,7 +75,8 @@ async fn post_key(Port(backups): Port<dyn BackupApi>, head: Parts, header: Bytes
 }
 
 async fn post_backup(Port(backups): Port<dyn BackupApi>, head: Parts) -> Answer {
-    let (mut recipients, mut cluster_secret) = (Vec::new(), None);
+    let mut recipients = Vec::new();
+    let mut cluster_secret = None;
     for (name, value) in form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()) {
         match (&*name, &*value) {
             ("recipients", list) => recipients.extend(list.split(',').map(str::to_owned)),

@@ -98,7 +98,8 @@ async fn post_changes(
     let api = Ports { pins, pinset, audit: cluster.audit().ok().cloned() };
     let (head, body) = request.into_parts();
     let mut lines = Lines::new(body, BodyTimeout::of(&head.extensions), stopping);
-    let (by, mut first) = (caller(&head), Vec::new());
+    let by = caller(&head);
+    let mut first = Vec::new();
     let mode = Mode {
         reports_dropped: head.headers.contains_key(StoredPin::HEADER),
         is_export: Query::parse(head.uri.query()).get("export") == Some("true"),
@@ -116,7 +117,8 @@ async fn post_changes(
         let _ = tokio::time::timeout(CONTINUE_LIMIT, lines.fill()).await;
     }
     let outcomes = stream::unfold(lines, move |mut lines| {
-        let (api, by) = (api.clone(), by.clone());
+        let api = api.clone();
+        let by = by.clone();
         async move {
             let group = lines.group().await;
             if group.is_empty() { None } else { Some((Ok(make(&api, &by, mode, group).await), lines)) }
@@ -128,7 +130,8 @@ async fn post_changes(
 /// Applies a group of changes concurrently. Changes to the same CID are applied in order.
 async fn make(api: &Ports, by: &Caller, mode: Mode, lines: Vec<Line>) -> Vec<BulkOutcome> {
     let mut outcomes = Vec::with_capacity(lines.len());
-    let (mut running, mut keys) = (Vec::new(), HashSet::new());
+    let mut running = Vec::new();
+    let mut keys = HashSet::new();
     let mut has_unpin = false;
     for (number, line) in lines {
         let change = line.map_err(LineError::from).and_then(|line| Change::parse(&line));

@@ -114,10 +114,12 @@ fn number(head: &Parts, name: &str) -> Result<Option<u64>, RestError> {
 }
 
 async fn get_entries(Port(content): Port<dyn ContentApi>, head: Parts) -> Answer {
-    let (content, cid, mut skip) =
-        (&*content, path::block_cid(&head.uri)?, number(&head, "skip")?.unwrap_or(0));
-    let ((kind, size), mut reader, mut found) =
-        (kind_and_size(content, cid).await?, FolderReader::new(&cid), Vec::new());
+    let content = &*content;
+    let cid = path::block_cid(&head.uri)?;
+    let mut skip = number(&head, "skip")?.unwrap_or(0);
+    let (kind, size) = kind_and_size(content, cid).await?;
+    let mut reader = FolderReader::new(&cid);
+    let mut found = Vec::new();
     while kind == EntryKind::Folder && found.len() <= ENTRIES {
         match reader.step().map_err(bad_request)? {
             Step::Need(cid) => reader.supply(block(content, cid).await?).map_err(bad_request)?,

@@ -94,7 +94,9 @@ async fn patch_pin(
                 available,
             }))) => {
                 let held = minimum.saturating_sub(needed);
-                let (needed, wanted, available) = (needed + held, wanted + held, available + held);
+                let needed = needed + held;
+                let wanted = wanted + held;
+                let available = available + held;
                 return Err(ApiError::Submit(SubmitError::Rejected(Rejection::NotEnoughPeers {
                     needed,
                     wanted,
@@ -131,7 +133,8 @@ fn edited(current: &Pin, edit: &PinEdit) -> Result<Pin, RestError> {
     }
     if let Err(error @ (ReplicationError::MinAboveMax | ReplicationError::HalfEverywhere)) = factors.policy()
     {
-        let (min, max) = (factors.min, factors.max);
+        let min = factors.min;
+        let max = factors.max;
         let remedy = match (edit.replication_factor_min.and(edit.replication_factor_max), error) {
             (None, _) => "give both factors",
             (_, ReplicationError::MinAboveMax) => "the minimum cannot be above the maximum",

@@ -78,7 +78,8 @@ async fn post_files(
     TenantMeant(tenant): TenantMeant,
     head: Parts,
 ) -> Answer {
-    let (owner, query) = (tenant.unwrap_or(Owner::Operator), Query::parse(head.uri.query()));
+    let owner = tenant.unwrap_or(Owner::Operator);
+    let query = Query::parse(head.uri.query());
     let cid = |name| query.get(name).map(parse_cid).transpose().map_err(bad_request);
     let source = match (query.get("from"), cid("root")?, cid("since")?) {
         (Some(peer), None, None) => FilesSource::Peer(parse_peer_id(peer).map_err(bad_request)?),

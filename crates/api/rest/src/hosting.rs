@@ -87,10 +87,8 @@ async fn list_denied(Port(takedowns): Port<dyn TakedownApi>) -> Answer {
 }
 
 async fn post_denied(Port(takedowns): Port<dyn TakedownApi>, head: Parts) -> Answer {
-    let (cid, reason) = (
-        path::block_cid(&head.uri)?,
-        Query::parse(head.uri.query()).get("reason").unwrap_or_default().to_owned(),
-    );
+    let cid = path::block_cid(&head.uri)?;
+    let reason = Query::parse(head.uri.query()).get("reason").unwrap_or_default().to_owned();
     if reason.len() > MAX_REASON {
         return Err(bad_request(format!("a reason has up to {MAX_REASON} bytes")));
     }

@@ -216,7 +216,8 @@ pub(crate) fn routes(uploads: Uploads) -> Vec<Route> {
 
 /// Reads `/names/{name}` or `/follows?path=…`, and checks that the caller has all `needed` scopes, or publishes this name.
 fn name_in(TenantMeant(tenant): TenantMeant, head: &Parts, needed: &[Scopes]) -> Result<NameRef, RestError> {
-    let (owner, by) = (tenant.unwrap_or(Owner::Operator), caller(head));
+    let owner = tenant.unwrap_or(Owner::Operator);
+    let by = caller(head);
     let name = if head.uri.path() == "/follows" {
         let label = Query::parse(head.uri.query()).get("path").and_then(followed);
         let label = label
@@ -254,13 +255,15 @@ fn number(head: &Parts, name: &str) -> Result<Option<u64>, RestError> {
 }
 
 fn edit_in(head: &Parts) -> Result<NameEdit, RestError> {
-    let (query, by) = (Query::parse(head.uri.query()), caller(head));
+    let query = Query::parse(head.uri.query());
+    let by = caller(head);
     let duration = |name: &str, range: RangeInclusive<Duration>| {
         let for_tenant =
             SHORTEST_FOR_TENANT.iter().find(|(limited, _)| *limited == name && by.tenant.is_some());
         let ends = [for_tenant.map_or(*range.start(), |(_, shortest)| *shortest), *range.end()];
         let parse = |text| {
-            let ([least, most], given) = (ends.map(go_duration::print_short), go_duration::parse(text));
+            let [least, most] = ends.map(go_duration::print_short);
+            let given = go_duration::parse(text);
             let given = given.ok().filter(|given| (ends[0]..=ends[1]).contains(given));
             let whole = given.map(|given| Duration::from_secs(given.as_secs()));
             whole.ok_or_else(|| bad_request(format!("{name} must be a duration from {least} to {most}")))
@@ -328,7 +331,8 @@ async fn post_version(
     meant: TenantMeant,
     head: Parts,
 ) -> Answer {
-    let (name, edit) = (name_in(meant, &head, CHANGING)?, edit_in(&head)?);
+    let name = name_in(meant, &head, CHANGING)?;
+    let edit = edit_in(&head)?;
     let path = IpfsPath::parse(Query::parse(head.uri.query()).get("path").unwrap_or_default());
     let content = NewContent::Cid(pins.resolve(path.map_err(bad_request)?).await?);
     reported(names.publish(name, content, edit, caller(&head)).await?)
@@ -341,7 +345,8 @@ async fn post_upload(
     request: Request,
 ) -> Answer {
     let (head, body) = request.into_parts();
-    let (name, edit) = (name_in(meant, &head, CHANGING)?, edit_in(&head)?);
+    let name = name_in(meant, &head, CHANGING)?;
+    let edit = edit_in(&head)?;
     let form = Multipart::of(&head.headers).map_err(bad_request)?;
     let AddQuery { mut request, kept, .. } =
         AddQuery::parse(&Query::parse(head.uri.query()), now()).map_err(bad_request)?;
@@ -364,7 +369,8 @@ async fn post_upload(
 }
 
 async fn post_rollback(Port(names): Port<dyn NameApi>, meant: TenantMeant, head: Parts) -> Answer {
-    let (name, content) = (name_in(meant, &head, CHANGING)?, NewContent::Earlier(number(&head, "version")?));
+    let name = name_in(meant, &head, CHANGING)?;
+    let content = NewContent::Earlier(number(&head, "version")?);
     reported(names.publish(name, content, NameEdit::default(), caller(&head)).await?)
 }
 
@@ -409,7 +415,8 @@ async fn post_export(Port(names): Port<dyn NameApi>, meant: TenantMeant, head: P
 }
 
 async fn post_import(Port(names): Port<dyn NameApi>, meant: TenantMeant, head: Parts, body: Bytes) -> Answer {
-    let (name, secret) = (name_in(meant, &head, &[])?, key_file::read(&body).map_err(bad_request)?);
+    let name = name_in(meant, &head, &[])?;
+    let secret = key_file::read(&body).map_err(bad_request)?;
     reported(names.import(name, secret, number(&head, "sequence")?.unwrap_or(0)).await?)
 }
 

@@ -128,7 +128,8 @@ where
                     return Poll::Ready(());
                 }
             }
-            (self.page, self.written) = (Vec::new(), 0);
+            self.page = Vec::new();
+            self.written = 0;
             match self.pages.poll_next_unpin(cx) {
                 Poll::Pending => return Poll::Pending,
                 Poll::Ready(Some(Ok(page))) => self.page = page,

@@ -45,8 +45,8 @@ pub(crate) fn document(modules: Vec<Module>) -> Value {
     let mut paths = json!({});
     for Module { tag, routes, .. } in modules {
         for route in routes {
-            let (path, method) =
-                (route.endpoint.path.replace("{*", "{"), route.endpoint.method.as_str().to_lowercase());
+            let path = route.endpoint.path.replace("{*", "{");
+            let method = route.endpoint.method.as_str().to_lowercase();
             paths[path][method] = route.describe(tag, &mut types);
         }
     }
@@ -58,7 +58,7 @@ pub(crate) fn document(modules: Vec<Module>) -> Value {
         "openapi": "3.1.0",
         "info": {
             "title": "IPFS Cluster REST API",
-            "version": env!("CARGO_PKG_VERSION"),
+            "version": cluster_core::go_cluster_version!(),
             "description": DESCRIPTION,
             "license": { "name": "MIT OR Apache-2.0" },
         },

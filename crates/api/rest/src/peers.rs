@@ -114,7 +114,7 @@ async fn get_id(Port(peers): Port<dyn PeerApi>) -> Reply {
 }
 
 async fn get_version() -> Reply {
-    object(StatusCode::OK, &Version { version: env!("CARGO_PKG_VERSION").to_owned() })
+    object(StatusCode::OK, &Version { version: cluster_core::go_cluster_version!().to_owned() })
 }
 
 async fn list_peers(Port(peers): Port<dyn PeerApi>, request: Request) -> Reply {

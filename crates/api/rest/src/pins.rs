@@ -237,7 +237,9 @@ async fn list_allocations(
     }
     let digest = search.digest("");
     let read = move |after, limit| {
-        let (pinset, owners, search) = (pinset.clone(), owners.clone(), search.clone());
+        let pinset = pinset.clone();
+        let owners = owners.clone();
+        let search = search.clone();
         async move {
             let found = pinset.search_pins(search, after, limit).await?;
             Ok((owners.add_to(found.pins).await?, found.next))
@@ -247,8 +249,8 @@ async fn list_allocations(
 }
 
 async fn get_allocation(Readable(pinset): Readable<dyn PinsetApi>, request: Request) -> Answer {
-    let (key, is_own) =
-        (path::pin_key(request.uri())?, Query::parse(request.uri().query()).get("own") == Some("true"));
+    let key = path::pin_key(request.uri())?;
+    let is_own = Query::parse(request.uri().query()).get("own") == Some("true");
     let (pin, etag) = if is_own { pinset.own_pin(key) } else { pinset.allocation(key) }.await?;
     Ok(tagged(&Pin::from(&pin), &etag))
 }
@@ -309,7 +311,8 @@ fn parse_path(text: &str) -> Result<IpfsPath, RestError> {
 
 async fn unpin(pins: &dyn PinApi, tenants: Tenants, cid: Cid, head: &Parts) -> Answer {
     let Conditions { precondition, request_id } = Conditions::parse(&head.headers).map_err(bad_request)?;
-    let (key, by) = (PinKey::from_cid(&cid), caller(head));
+    let key = PinKey::from_cid(&cid);
+    let by = caller(head);
     let pin = match Query::parse(head.uri.query()).get("force") {
         Some("true") if precondition != Precondition::None => {
             return Err(bad_request("force takes no precondition"));

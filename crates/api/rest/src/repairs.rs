@@ -119,7 +119,8 @@ async fn list_counted_pins(Port(repairs): Port<dyn RepairApi>, owners: OwnerLook
         }
     };
     let read = move |after: Option<Vec<u8>>, limit| {
-        let (repairs, owners) = (repairs.clone(), owners.clone());
+        let repairs = repairs.clone();
+        let owners = owners.clone();
         async move {
             let after =
                 after.as_deref().map(PinKey::from_bytes).transpose().or(Err(ApiError::BadPosition))?;

@@ -12,7 +12,8 @@ use cluster_api_server::{reply::Reply, routes::Endpoint, upload::Uploads};
 use serde_json::{Map, Value};
 
 pub(crate) fn modules() -> Vec<Module> {
-    let (uploads, module) = (Uploads::default(), |section, tag, routes| Module { section, tag, routes });
+    let uploads = Uploads::default();
+    let module = |section, tag, routes| Module { section, tag, routes };
     vec![
         module("Pins", "pins", pins::routes()),
         module("Pins", "pins", editing::routes()),

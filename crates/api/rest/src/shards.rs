@@ -25,6 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn list_shards(Readable(shards): Readable<dyn ShardApi>, uri: Uri) -> Answer {
-    let (pages, mut cache) = (shards.parts(path::pin_key(&uri)?).await?, TextCache::default());
+    let pages = shards.parts(path::pin_key(&uri)?).await?;
+    let mut cache = TextCache::default();
     Ok(ndjson::answer(pages, move |part, lines| push_line(&Shard::from_core(part, &mut cache), lines)).await)
 }

@@ -118,7 +118,8 @@ async fn list_statuses(
     head: Parts,
 ) -> Answer {
     let query = Query::parse(head.uri.query());
-    let (scope, verbose) = (query.scope(), is_verbose(&query));
+    let scope = query.scope();
+    let verbose = is_verbose(&query);
     if let Some(cids) = query.get("cids") {
         let keys: Result<Vec<PinKey>, _> =
             cids.split(',').map(|text| parse_cid(text).map(|cid| PinKey::from_cid(&cid))).collect();
@@ -139,7 +140,8 @@ async fn list_statuses(
     }
     let digest = search.digest(&format!("{filter:?} {scope:?}"));
     let read = move |after, limit| {
-        let (statuses, search) = (statuses.clone(), search.clone());
+        let statuses = statuses.clone();
+        let search = search.clone();
         async move {
             let found = statuses.search_statuses(search, filter, scope, after, limit).await;
             found.map(|found| (found.statuses, found.next))
@@ -161,7 +163,8 @@ async fn recover_all(Port(statuses): Port<dyn StatusApi>, request: Request) -> R
 
 /// Returns a closure that appends a status to a buffer as one line of JSON.
 fn writer(verbose: bool) -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 'static {
-    let (mut writer, mut cache) = (StatusLines::default(), TextCache::default());
+    let mut writer = StatusLines::default();
+    let mut cache = TextCache::default();
     move |status, lines| match verbose || status.shards.is_some() {
         true => push_line(&VerbosePinInfo::from_core(status, &mut cache), lines),
         false => writer.push(status, lines),

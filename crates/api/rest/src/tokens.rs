@@ -142,7 +142,8 @@ async fn post_token(
     Port(tokens): Port<dyn TokenApi>,
     head: Parts,
 ) -> Answer {
-    let (name, query) = (token_in(&*tenants, &head)?, Query::parse(head.uri.query()));
+    let name = token_in(&*tenants, &head)?;
+    let query = Query::parse(head.uri.query());
     if name.name.len() > MAX_NAME
         || !name.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@".contains(c))
     {

@@ -9,7 +9,7 @@ use crate::{
 };
 use cluster_api_server::reply::object;
 use cluster_api_types::{ExportedSecret, SecretStatus, TrustReport};
-use cluster_core::ports::{MembershipApi, SecretApi};
+use cluster_core::ports::{MembershipApi, SecretApi, secret_api::RotateOptions};
 use http::{StatusCode, request::Parts};
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -25,7 +25,14 @@ pub(crate) fn routes() -> Vec<Route> {
         post("/secret/rotate", Permission::ADMIN, Refused, post_rotate)
             .operation("rotateSecret", "Replace the cluster secret")
             .details("See [rotating the secret](trust.md#rotating-the-secret).")
-            .takes(&[in_query("followers", Flag, "Give the new secret to everybody who has the old one.")])
+            .takes(&[
+                in_query("followers", Flag, "Give the new secret to everybody who has the old one."),
+                in_query(
+                    "force",
+                    Flag,
+                    "Do so although a silent writer may still run, and trust the old secret.",
+                ),
+            ])
             .json::<SecretStatus>("The new rotation.")
             .fails(&[404, 412]),
         post("/secret/retire", Permission::ADMIN, Refused, post_retire)
@@ -49,8 +56,9 @@ async fn get_secret(Port(secrets): Port<dyn SecretApi>) -> Answer {
 }
 
 async fn post_rotate(Port(secrets): Port<dyn SecretApi>, head: Parts) -> Answer {
-    let [with_followers] = flags(&head.uri, ["followers"])?;
-    Ok(object(StatusCode::OK, &SecretStatus::from(secrets.rotate(with_followers).await?)))
+    let [with_followers, force] = flags(&head.uri, ["followers", "force"])?;
+    let options = RotateOptions { with_followers, force };
+    Ok(object(StatusCode::OK, &SecretStatus::from(secrets.rotate(options).await?)))
 }
 
 async fn post_retire(Port(secrets): Port<dyn SecretApi>, head: Parts) -> Answer {

@@ -12,7 +12,8 @@ const AROUND_TARGET: usize = 128;
 /// Returns the line for a request, without the status and the size of the response.
 pub(crate) fn request(remote: IpAddr, time: OffsetDateTime, head: &Parts) -> String {
     let Parts { method, uri, version, .. } = head;
-    let ((year, month, day), (hour, minute, second)) = (time.to_calendar_date(), time.to_hms());
+    let (year, month, day) = time.to_calendar_date();
+    let (hour, minute, second) = time.to_hms();
     // HTTP/2 requests include scheme and host, but tools that read this log format expect only the path.
     let target = match uri.path_and_query() {
         Some(path) if *version == Version::HTTP_2 || uri.authority().is_none() => path.as_str(),

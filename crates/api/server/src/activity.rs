@@ -67,7 +67,8 @@ impl Activity {
         let mut state = self.state.lock();
         // On HTTP/2, incoming bytes may be a control frame such as PING rather than a new request.
         if state.busy == 0 && !state.is_http2 && !state.in_head {
-            (state.in_head, state.since) = (true, Instant::now());
+            state.in_head = true;
+            state.since = Instant::now();
         }
     }
 
@@ -140,7 +141,9 @@ impl Busy {
     /// Records that a request began.
     pub(crate) fn begin(activity: Arc<Activity>, is_http2: bool) -> Self {
         let mut state = activity.state.lock();
-        (state.busy, state.in_head, state.is_http2) = (state.busy + 1, false, is_http2);
+        state.busy += 1;
+        state.in_head = false;
+        state.is_http2 = is_http2;
         drop(state);
         Self { activity, is_http2, offered: false }
     }
@@ -150,7 +153,8 @@ impl Busy {
     pub(crate) fn offer(&mut self) {
         if self.is_http2 && !std::mem::replace(&mut self.offered, true) {
             let mut state = self.activity.state.lock();
-            (state.stalled, state.offered) = (state.stalled + 1, Instant::now());
+            state.stalled += 1;
+            state.offered = Instant::now();
         }
     }
 
@@ -166,7 +170,8 @@ impl Drop for Busy {
     fn drop(&mut self) {
         self.on_poll();
         let mut state = self.activity.state.lock();
-        (state.busy, state.since) = (state.busy - 1, Instant::now());
+        state.busy -= 1;
+        state.since = Instant::now();
     }
 }
 

@@ -214,7 +214,8 @@ async fn cors_and_redirects(admission: &Admission, request: Request, next: Next)
     if let Some(reply) = admission.cors.preflight(request.method(), request.headers()) {
         return reply;
     }
-    let (method, origin) = (request.method().clone(), request.headers().get(header::ORIGIN).cloned());
+    let method = request.method().clone();
+    let origin = request.headers().get(header::ORIGIN).cloned();
     let mut reply = match redirect::redirect(request.uri()) {
         Some(reply) => reply,
         None => next.run(request).await,

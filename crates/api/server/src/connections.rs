@@ -93,8 +93,8 @@ impl Connections {
     pub(crate) async fn serve(self: Arc<Self>, listener: Listener, stopping: CancellationToken) {
         let name = self.responder.name;
         // The connection limit is per listener, so that flooding a public port cannot lock clients out of a local port.
-        let (mut open, ConnectionLimits { max_connections, max_per_address, .. }) =
-            (JoinSet::new(), self.limits);
+        let mut open = JoinSet::new();
+        let ConnectionLimits { max_connections, max_per_address, .. } = self.limits;
         let visitors = name
             .faces_strangers()
             .then(|| Visitors::new(max_connections, max_per_address, name != ApiName::Gateway));
@@ -139,7 +139,8 @@ impl Connections {
         (remote, visitor): (IpAddr, Option<Visitor>),
         stopping: CancellationToken,
     ) {
-        let (name, activity) = (self.responder.name, Arc::new(Activity::new(Instant::now())));
+        let name = self.responder.name;
+        let activity = Arc::new(Activity::new(Instant::now()));
         let in_head_after_stop = async {
             stopping.cancelled().await;
             sleep(HEAD_DRAIN_LIMIT).await;

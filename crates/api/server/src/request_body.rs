@@ -106,7 +106,8 @@ pub(crate) async fn within_limit<F: Future<Output = Reply>>(
 /// Reads a body to the end. Unless `keep` is set, discards the data and returns an empty body.
 async fn read(mut body: Body, keep: bool) -> Result<Body, BodyError> {
     let limit = if keep { MAX_WHOLE } else { MAX_IGNORED };
-    let (mut kept, mut total) = (Vec::new(), 0);
+    let mut kept = Vec::new();
+    let mut total = 0;
     while body.size_hint().lower().saturating_add(total) <= limit {
         let Some(frame) = body.frame().await else { return Ok(kept.into()) };
         let data = frame.map_err(|_| BodyError::Broken)?.into_data().unwrap_or_default();

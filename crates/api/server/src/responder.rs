@@ -79,7 +79,8 @@ impl Responder {
         let reply = reply.with_context(recorded.traced.context()).await?;
         let (head, body) = end_line::append(reply, asks_for_end).into_parts();
         recorded.traced.answered(head.status);
-        (recorded.status, recorded.inner) = (head.status.as_u16(), body);
+        recorded.status = head.status.as_u16();
+        recorded.inner = body;
         Ok(Response::from_parts(head, recorded))
     }
 }

@@ -48,8 +48,10 @@ pub(crate) async fn answer_after_upload<F: Future<Output = Reply>>(
     mut request: Request,
     next: impl FnOnce(Request) -> F,
 ) -> Reply {
-    let (uploaded, full) = (CancellationToken::new(), CancellationToken::new());
-    let (mut reading, is_full) = (Some(uploaded.clone().drop_guard()), full.clone());
+    let uploaded = CancellationToken::new();
+    let full = CancellationToken::new();
+    let mut reading = Some(uploaded.clone().drop_guard());
+    let is_full = full.clone();
     let end = stream::poll_fn(move |_| {
         let is_cut = reading.take().is_some() && is_full.is_cancelled();
         Poll::Ready(is_cut.then(|| Err(axum::Error::new(TOO_LONG))))
@@ -63,7 +65,8 @@ pub(crate) async fn answer_after_upload<F: Future<Output = Reply>>(
         return reply;
     }
     let (head, mut body) = reply.into_parts();
-    let (mut held, mut bytes) = (Vec::new(), 0);
+    let mut held = Vec::new();
+    let mut bytes = 0;
     while let Some(frame) = uploaded.run_until_cancelled(body.frame()).await {
         let Some(Ok(frame)) = frame else {
             held.extend(frame);

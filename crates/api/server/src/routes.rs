@@ -106,7 +106,8 @@ impl<S> Endpoint<S> {
 /// Routes requests to the endpoints of `table`, whose handlers share `state`. Unknown paths and methods pass the same
 /// layers as an endpoint that needs a login, so that a stranger learns nothing from them.
 pub fn router<S: Shared>(table: Vec<Endpoint<S>>, state: S, admission: Admission) -> Router {
-    let (error, admission) = (admission.error, Arc::new(admission));
+    let error = admission.error;
+    let admission = Arc::new(admission);
     let admit = |rules| from_fn_with_state((admission.clone(), rules), admission::admit);
     let login = |body| admit(Rules { permission: Permission::LOGIN, tenants: ForTenants::Shared, body });
     let mut paths: BTreeMap<&str, Vec<Endpoint<S>>> = BTreeMap::new();

@@ -52,7 +52,8 @@ impl Tls {
     /// Watches the files until the future is dropped, and uses a renewed certificate within seconds. If the new files
     /// cannot be used, logs a warning and keeps the old certificate.
     pub(crate) async fn renew(self) {
-        let (mut settled, mut last) = (self.read.clone(), self.read);
+        let mut settled = self.read.clone();
+        let mut last = self.read;
         let mut logged = String::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;

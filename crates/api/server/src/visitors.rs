@@ -90,7 +90,8 @@ mod tests {
     #[test]
     fn no_address_takes_all() {
         let admitted = |per_address| {
-            let (visitors, mut held) = (Visitors::new(64, per_address, false), Vec::new());
+            let visitors = Visitors::new(64, per_address, false);
+            let mut held = Vec::new();
             ["3fff::1", "3fff:0:0:ff::2", "::ffff:192.0.2.1", "192.0.2.1", "127.0.0.1", "10.0.0.1"].map(
                 |address| {
                     let visitor = visitors.at(address.parse().unwrap());

@@ -39,7 +39,8 @@ pub struct Disk {
 
 impl From<DiskReport> for Disk {
     fn from(disk: DiskReport) -> Self {
-        let (status, latency_seconds) = (disk.status.name().to_owned(), disk.latency.as_secs_f64());
+        let status = disk.status.name().to_owned();
+        let latency_seconds = disk.latency.as_secs_f64();
         let DiskReport {
             peer,
             peername,

@@ -110,7 +110,8 @@ impl From<audit_api::AuditTrail> for AuditTrail {
     fn from(trail: audit_api::AuditTrail) -> Self {
         let entries = trail.entries.into_iter().map(|(entry, peer, peername)| {
             let audit_api::AuditEntry { time, by, token, action, cid, name, detail, tenant } = entry;
-            let (time, peer) = (UnixMillis(time).into(), (&peer).into());
+            let time = UnixMillis(time).into();
+            let peer = (&peer).into();
             AuditEntry { time, by, token, action, cid, name, detail, tenant, peer, peername }
         });
         Self { entries: entries.collect(), missing: trail.missing.iter().map(PeerText::from).collect() }

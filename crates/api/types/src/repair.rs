@@ -136,7 +136,8 @@ pub struct RebalancePlan {
 
 impl From<core::ContentHealth> for ContentHealth {
     fn from(health: core::ContentHealth) -> Self {
-        let (census, doubt) = (health.census, health.doubt.or(health.silent_state));
+        let census = health.census;
+        let doubt = health.doubt.or(health.silent_state);
         Self {
             safe: census.below_minimum == 0 && doubt.is_none(),
             survives_losses: census.survives_losses().filter(|_| doubt.is_none()).map(|losses| losses as u64),

@@ -74,7 +74,8 @@ impl ShardSummary {
 impl Shard {
     /// Converts a shard. Reuse `cache` across a list.
     pub fn from_core(PartCopies { part, holders, pinned }: &PartCopies, cache: &mut TextCache) -> Self {
-        let (holders, pinned) = (cache.peers(holders), cache.peers(pinned));
+        let holders = cache.peers(holders);
+        let pinned = cache.peers(pinned);
         Self { cid: (&part.cid).into(), kind: part.kind.name().to_owned(), size: part.size, holders, pinned }
     }
 }

@@ -56,7 +56,8 @@ fn same<T: PartialEq + ?Sized>(a: &Arc<T>, b: &Arc<T>) -> bool {
 impl StatusLines {
     /// Appends the line of one pin. Its peers must be sorted by the text of their IDs.
     pub fn push(&mut self, status: &GlobalPinStatus, out: &mut Vec<u8>) {
-        let (pin, options) = (&status.pin, &status.pin.options);
+        let pin = &status.pin;
+        let options = &status.pin.options;
         with_cid_text(&pin.cid, |cid| push_plain(out, r#"{"cid":"#, cid.as_bytes()));
         push(out, r#","name":"#, &options.name);
         push(out, r#","allocations":"#, &self.texts.peers(&pin.allocations));
@@ -133,7 +134,8 @@ mod tests {
             let mut pin = Pin::new(cids[usize::from(bit(0))].parse().unwrap());
             pin.allocations.extend(bit(6).then_some(ids[0]));
             pin.options.metadata.extend(bit(7).then(|| (text(7), text(6))));
-            (pin.options.name, pin.options.origins) = (text(6), addresses(7));
+            pin.options.name = text(6);
+            pin.options.origins = addresses(7);
             let peers = (0..3).filter(|place| bit(*place)).map(|place| PinStatusOnPeer {
                 peer: ids[place],
                 peername: text(3 + place).into(),
@@ -151,7 +153,8 @@ mod tests {
             });
             let status =
                 GlobalPinStatus { pin, created: UnixMillis(1000), peers: peers.collect(), shards: None };
-            let (mut written, mut expected) = (Vec::new(), Vec::new());
+            let mut written = Vec::new();
+            let mut expected = Vec::new();
             lines.push(&status, &mut written);
             to_line(&GlobalPinInfo::from(&status), &mut expected).unwrap();
             assert_eq!(String::from_utf8(written), String::from_utf8(expected));

@@ -1,4 +1,4 @@
-//! Backups of the cluster. A Go peer, and one before 0.5.0, answers with code 404.
+//! Backups of the cluster. A Go peer answers with code 404.
 
 use super::{Answer, Call, Client};
 use crate::{BackupKeys, ClientError};

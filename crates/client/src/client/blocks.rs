@@ -55,7 +55,7 @@ impl Client {
     /// Streams the blocks of the file or folder `cid`, which is below `root` (`GET /blocks/{hash}/tree`).
     ///
     /// # Errors
-    /// [`ClientError`]; code 404 from a peer before 0.5.0.
+    /// [`ClientError`]; code 404 from a Go peer.
     pub async fn tree(
         &self,
         root: &(impl Display + Sync),
@@ -67,7 +67,7 @@ impl Client {
     /// Streams `cid` and all blocks that it leads to, in the order of a CAR file (`GET /blocks/{hash}/dag`).
     ///
     /// # Errors
-    /// [`ClientError`]; code 404 from a peer before 0.6.0.
+    /// [`ClientError`]; code 404 from a Go peer.
     pub async fn dag(
         &self,
         root: &(impl Display + Sync),
@@ -96,12 +96,12 @@ impl Client {
     /// peer does not store itself.
     ///
     /// # Errors
-    /// [`ClientError`]; code 404 from a peer before 0.4.0.
+    /// [`ClientError`]; code 404 from a Go peer.
     pub async fn stored_blocks(&self, cids: &[impl Display + Sync]) -> Result<Vec<Bytes>, ClientError> {
         self.list_blocks(None, cids).await
     }
 
-    /// Like [`Client::stored_blocks`], but the peer also asks the holders of `root`, and then the others. Up to 0.4.0 it does not.
+    /// Like [`Client::stored_blocks`], but the peer also asks the holders of `root`, and then the others.
     ///
     /// # Errors
     /// As [`Client::stored_blocks`].
@@ -122,7 +122,8 @@ impl Client {
         let call = Call::new(Method::GET, "/blocks")
             .query([("cids", &*list)].into_iter().chain(root.map(|root| ("root", root))));
         let Answer { host, request, body, .. } = self.send(call).await?;
-        let (mut rest, mut blocks) = (read_whole(body, &host, &request).await?, Vec::new());
+        let mut rest = read_whole(body, &host, &request).await?;
+        let mut blocks = Vec::new();
         while let Ok(length) = rest.try_get_u32()
             && length as usize <= rest.len()
             && blocks.len() < cids.len()

@@ -8,7 +8,7 @@ use http::Method;
 
 impl Client {
     /// Lists pins with the tenants that keep them: those of one `tenant`, or with `text` in a name or in that of an owner.
-    /// A Go peer, or one before 0.5.0, ignores these two and names no owners.
+    /// A Go peer ignores these two and names no owners.
     ///
     /// # Errors
     /// See [`ClientError`].

@@ -1,4 +1,4 @@
-//! Tenants, their tokens and their usage. A peer before 0.4.0 answers all of these with code 404 or 405.
+//! Tenants, their tokens and their usage. A Go peer answers all of these with code 404 or 405.
 
 use super::{Answer, Call, Client};
 use crate::{ClientError, IpfsPath, Lines, lines::read_whole};
@@ -127,7 +127,6 @@ impl Client {
         scopes: &str,
         expires: Option<&str>,
     ) -> Result<Token, ClientError> {
-        // Not a parameter of `POST /tokens/{name}`: 0.3.0 would ignore that, and hand out a token of the operator.
         let call = Call::new(Method::POST, "/tenants").segment(tenant).segment("tokens").segment(name);
         self.object(call.query([("scope", scopes), ("expires", expires.unwrap_or_default())])).await
     }

@@ -50,12 +50,14 @@ impl Client {
     /// Replaces the secret (`POST /secret/rotate`). `with_followers` gives the new one to everybody with the old one.
     ///
     /// # Errors
-    /// [`ClientError`].
-    pub async fn rotate_secret(&self, with_followers: bool) -> Result<SecretStatus, ClientError> {
-        self.object(
-            Call::new(Method::POST, "/secret/rotate").query(with_followers.then_some(("followers", "true"))),
-        )
-        .await
+    /// [`ClientError`]; without `force`, code 412 if a silent writer may go on trusting the old secret.
+    pub async fn rotate_secret(
+        &self,
+        with_followers: bool,
+        force: bool,
+    ) -> Result<SecretStatus, ClientError> {
+        let flags = [with_followers.then_some(("followers", "true")), force.then_some(("force", "true"))];
+        self.object(Call::new(Method::POST, "/secret/rotate").query(flags.into_iter().flatten())).await
     }
 
     /// Has all peers stop accepting the replaced secrets (`POST /secret/retire`).

@@ -1,10 +1,7 @@
 //! The client against plain sockets with canned responses: failover, errors, streams and their trailers.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
-use cluster_client::{
-    AnswerProblem, Client, ClientError, Credentials, Host, Look, PeerId, Scope, TrackerStatus, WaitFor,
-    parse_cid,
-};
+use cluster_client::{AnswerProblem, Client, ClientError, Credentials, Host, PeerId, Scope};
 use std::time::Duration;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -254,18 +251,4 @@ async fn a_unix_socket_is_a_host() {
     assert_eq!(client(vec![host]).await.version().await.unwrap().version, "1.1.6");
     assert!(received.recv().await.is_some());
     std::fs::remove_dir_all(folder).unwrap();
-}
-
-#[tokio::test]
-async fn a_wait_still_reports_its_progress_under_the_earlier_names() {
-    const PINNED: &str = concat!(
-        "HTTP/1.1 200 OK\r\n\r\n",
-        r#"{"cid":"bafkqaaia","peer_map":{"QmVkqaunyKCw4NKmWXbsGhkr5CotM8vCBKWyxsh8FGZyfr":{"status":"pinned"}}}"#
-    );
-    let (host, _requests) = serve(PINNED).await;
-    let wanted = WaitFor::new(parse_cid("bafkqaaia").unwrap(), TrackerStatus::Pinned);
-    let mut seen = Vec::new();
-    let note = |look: &Look<'_>| seen.push((look.there, look.needed));
-    client(vec![host]).await.wait_and_tell(&wanted, note).await.unwrap();
-    assert_eq!(seen, [(1, 1)]);
 }

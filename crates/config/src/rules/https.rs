@@ -28,8 +28,8 @@ impl Document {
         if https.ssl_cert_file.is_some() || has_mistake {
             return;
         }
-        let (has_http, has_dns) =
-            (!https.redirect_listen_multiaddress.is_empty(), https.dns_command.is_some());
+        let has_http = !https.redirect_listen_multiaddress.is_empty();
+        let has_dns = https.dns_command.is_some();
         if https.domains.is_empty() {
             reject("domains", "no name", "at least one, or ssl_cert_file and ssl_key_file");
         }

@@ -50,10 +50,8 @@ fn list() -> String {
         Config::initial_with(engine, consensus, ipfs, Path::new("/nowhere"), &nothing())
             .expect("the defaults are good")
     };
-    let (usual, other) = (
-        on(EngineKind::Fjall, ConsensusKind::Crdt, IpfsKind::Kubo),
-        on(EngineKind::Sled, ConsensusKind::Raft, IpfsKind::Embedded),
-    );
+    let usual = on(EngineKind::Fjall, ConsensusKind::Crdt, IpfsKind::Kubo);
+    let other = on(EngineKind::Sled, ConsensusKind::Raft, IpfsKind::Embedded);
     let mut text = HEADING.to_owned();
     for section in table::SECTIONS.iter() {
         let config = if effective(&usual, &section.path).is_null() { &other } else { &usual };

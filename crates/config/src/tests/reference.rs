@@ -235,7 +235,8 @@ fn every_key_has_the_variable_and_the_default_of_the_reference() {
     let on = |consensus| {
         Config::initial_on(EngineKind::Fjall, consensus, Path::new("/nowhere"), &nothing()).unwrap()
     };
-    let (config, with_raft) = (on(ConsensusKind::Crdt), on(ConsensusKind::Raft));
+    let config = on(ConsensusKind::Crdt);
+    let with_raft = on(ConsensusKind::Raft);
     let mut wrong = Vec::new();
     for (path, variable, hidden, default) in ROWS {
         let Some(key) = table::find(path) else {

@@ -39,7 +39,8 @@ impl Backend for CrdtBackend {
         (self.max_priority, self.next_walk) = (max_priority(view)?, next_walk(view)?);
         (self.floor, self.cleanup, self.unfinished) =
             (Floor::read(view)?, Cleanup::read(view)?, Unfinished::read(view)?);
-        (self.undelivered, self.last_written) = (Undelivered::read(view)?, self.max_priority);
+        self.undelivered = Undelivered::read(view)?;
+        self.last_written = self.max_priority;
         self.is_reconciling = false;
         let heads = staged.prefix(Tree::Heads, &[])?;
         self.head_heights =

@@ -60,7 +60,7 @@ pub struct Delta {
     /// and earlier releases neither write nor read it.
     #[prost(fixed64, optional, tag = "100")]
     pub run: Option<u64>,
-    /// Rows of tables that were written together with these pins, encrypted. Go peers and 0.3.0 do not read them.
+    /// Rows of tables that were written together with these pins, encrypted. Go peers do not read them.
     #[prost(bytes = "vec", repeated, tag = "101")]
     pub sealed_rows: Vec<Vec<u8>>,
 }

@@ -50,8 +50,10 @@ fn node(id: &BlockId, bytes: &[u8]) -> String {
     let Ok(Block { links, delta }) = Block::decode(bytes) else {
         return format!("{name} [label=\"{short}: damaged\"]\n");
     };
-    let (adds, removals) = (delta.elements.len(), delta.tombstones.len());
-    let (mut edge, mut group) = (String::new(), String::new());
+    let adds = delta.elements.len();
+    let removals = delta.tombstones.len();
+    let mut edge = String::new();
+    let mut group = String::new();
     for link in links {
         let _ = write!(edge, "{link} ");
         let _ = writeln!(group, "{link}");
@@ -69,12 +71,14 @@ mod tests {
 
     #[test]
     fn a_block_is_drawn_with_its_edges() {
-        let (first, second) = (BlockId([1; 32]), BlockId([2; 32]));
+        let first = BlockId([1; 32]);
+        let second = BlockId([2; 32]);
         let element = Element { key: "/K".to_owned(), value: vec![1] };
         let delta = Delta { elements: vec![element], priority: 7, ..Delta::default() };
         let bytes = Block { links: vec![second, first], delta }.encode();
         let id = BlockId::of(&bytes);
-        let (name, short) = (id.to_string(), &id.to_string()[55..]);
+        let name = id.to_string();
+        let short = &id.to_string()[55..];
         assert_eq!(
             node(&id, &bytes),
             format!(

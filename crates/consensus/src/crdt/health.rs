@@ -60,7 +60,8 @@ pub fn read_progress(view: &dyn Snapshot) -> Result<WalkProgress, StoreError> {
 /// # Errors
 /// When the store fails.
 pub fn read_health(view: &dyn Snapshot) -> Result<CrdtHealth, StoreError> {
-    let (mut heads, mut height) = (Vec::new(), 0);
+    let mut heads = Vec::new();
+    let mut height = 0;
     let mut cursor = Cursor::all(Tree::Heads);
     while !cursor.is_done() {
         for (key, row) in cursor.next_page_of(view, PAGE)? {
@@ -71,7 +72,8 @@ pub fn read_health(view: &dyn Snapshot) -> Result<CrdtHealth, StoreError> {
         }
     }
     let WalkProgress { walks, merged, missing, reconciling, .. } = read_progress(view)?;
-    let (fingerprint, is_pruned) = (Fingerprint::load(view)?, Floor::read(view)?.exists());
+    let fingerprint = Fingerprint::load(view)?;
+    let is_pruned = Floor::read(view)?.exists();
     Ok(CrdtHealth {
         heads,
         height,
@@ -91,7 +93,8 @@ pub fn read_health(view: &dyn Snapshot) -> Result<CrdtHealth, StoreError> {
 /// # Errors
 /// When the store fails.
 pub fn read_past(view: &dyn Snapshot) -> Result<Past, StoreError> {
-    let (floor, block_ids) = (Floor::read(view)?, Counters::read(view, Counter::AbsentBlocks)?);
+    let floor = Floor::read(view)?;
+    let block_ids = Counters::read(view, Counter::AbsentBlocks)?;
     let WalkProgress { merged, reconciling, .. } = read_progress(view)?;
     Ok(Past {
         blocks: merged.saturating_sub(block_ids),

@@ -71,7 +71,8 @@ impl Base {
     }
 
     fn append_to(self, value: &mut Vec<u8>) {
-        let (run, priority) = (self.stamp.run, self.stamp.run.map_or(0, |_| self.stamp.priority));
+        let run = self.stamp.run;
+        let priority = self.stamp.run.map_or(0, |_| self.stamp.priority);
         value.extend(BaseFields { block: self.block.0.to_vec(), run, priority }.encode_to_vec());
     }
 }

@@ -89,7 +89,8 @@ impl ElementRow {
     /// Decodes a row; `None` when it is malformed.
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
-        let (priority, flags) = (reader.int()?, reader.byte()?);
+        let priority = reader.int()?;
+        let flags = reader.byte()?;
         let stamp = Stamp { priority, run: read_run(&mut reader, flags)? };
         Some(Self { stamp, value: (flags & HAS_VALUE != 0).then(|| reader.rest().to_vec()) })
     }
@@ -118,7 +119,9 @@ impl MergedRow {
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
         // Up to format 7 the row has no flags.
-        let (priority, walk, flags) = (reader.int()?, reader.int()?, reader.byte().unwrap_or(0));
+        let priority = reader.int()?;
+        let walk = reader.int()?;
+        let flags = reader.byte().unwrap_or(0);
         let stamp = Stamp { priority, run: read_run(&mut reader, flags)? };
         Some(Self { stamp, walk, is_absent: flags & IS_ABSENT != 0 })
     }
@@ -313,7 +316,8 @@ impl WalkRow {
     pub fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
         let flags = reader.byte()?;
-        let (first, has_followers) = (flags & 1 != 0, flags & 2 != 0);
+        let first = flags & 1 != 0;
+        let has_followers = flags & 2 != 0;
         let root = BlockId::from_slice(reader.bytes()?);
         let missing = reader.int()?;
         let count = reader.int()?;

@@ -73,7 +73,8 @@ impl CrdtBackend {
 
     /// Takes out the rows that wait with `pin`.
     pub(super) fn take_sealed(&self, staged: &mut Staged, pin: &PinKey) -> Result<Vec<Vec<u8>>, StoreError> {
-        let (mut taken, mut size) = (Vec::new(), 0);
+        let mut taken = Vec::new();
+        let mut size = 0;
         if self.may_have_sealed {
             let prefix = [WAITING, pin.as_bytes()].concat();
             let rows = match self.has_stored_sealed {

@@ -30,11 +30,13 @@ pub fn upgrade(store: &dyn Datastore) -> Result<(), StoreError> {
     loop {
         let view = store.snapshot()?;
         let Some(after) = view.get(Tree::Meta, UNREAD_BLOCKS_KEY)? else { return Ok(()) };
-        let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
+        let mut staged = Staged::new(store.snapshot()?);
+        let mut counters = Counters::load(&*view)?;
         if after.is_empty() {
             counters.sub(Counter::BlockBytes, u64::MAX);
         }
-        let (mut cursor, mut read) = (Cursor::all(Tree::Blocks).after(after), 0);
+        let mut cursor = Cursor::all(Tree::Blocks).after(after);
+        let mut read = 0;
         while !cursor.is_done() && read < STEP_BLOCKS && staged.bytes() < STEP_BYTES {
             for (key, bytes) in cursor.next_page_of(&*view, PAGE)? {
                 read += 1;

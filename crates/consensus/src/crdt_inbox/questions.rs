@@ -33,8 +33,9 @@ impl CrdtInbox {
     }
 
     pub(super) async fn answer(&self, from: PeerId, payload: &[u8]) -> Option<Vec<u8>> {
-        let (questions, store, is_trusted) =
-            (self.questions.clone()?, self.store.clone(), (self.trusted)(&from));
+        let questions = self.questions.clone()?;
+        let store = self.store.clone();
+        let is_trusted = (self.trusted)(&from);
         let payload = of_cluster(&self.cluster_name, payload)?;
         let turn = questions.turns[usize::from(!is_trusted)].clone().acquire_owned().await.ok()?;
         let question = Question::decode(payload).ok()?;

@@ -44,7 +44,8 @@ mod tests {
 
     #[test]
     fn the_first_head_waits_briefly_and_the_next_ones_share_a_broadcast() {
-        let (mut delayed, start) = (DelayedBroadcast::default(), Instant::now());
+        let mut delayed = DelayedBroadcast::default();
+        let start = Instant::now();
         delayed.put(vec![1], start);
         assert_eq!(delayed.due(), Some(start + DELAY));
         assert_eq!((delayed.take(start + DELAY), delayed.due()), (Some(vec![1]), None));

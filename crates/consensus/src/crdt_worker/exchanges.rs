@@ -87,13 +87,16 @@ impl Exchanges {
         });
         let (peer, partner) = due.min_by_key(|(_, partner)| (!partner.answers, partner.called))?;
         self.calls += 1;
-        (partner.due, partner.under_way, partner.called) = (false, true, self.calls);
+        partner.due = false;
+        partner.under_way = true;
+        partner.called = self.calls;
         Some(*peer)
     }
 
     pub(super) fn ended(&mut self, peer: &PeerId, answered: bool) {
         if let Some(partner) = self.peers.get_mut(peer) {
-            (partner.under_way, partner.answers) = (false, answered);
+            partner.under_way = false;
+            partner.answers = answered;
         }
     }
 }

@@ -99,7 +99,8 @@ impl Caller {
             self.runs.duplicates_of(&peer).map(|(one, other)| Request::DuplicateId(one, other));
         let request = duplicate_ids.as_ref().unwrap_or(request);
         let mut request = request.encode();
-        let (cluster, run) = (self.identity.get(), self.runs.own());
+        let cluster = self.identity.get();
+        let run = self.runs.own();
         Trailer { cluster, run, at: cluster_runtime::now() }.append(&mut request);
         let call = self.calls.call(peer, lane, request);
         let answer = tokio::time::timeout(limit, call).await.map_err(|_| lost("no answer in time"))??;

@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn a_report_waits_only_until_the_first_voter_has_answered() {
-        let (reports, (sender, reported)) = (FlushReports::default(), mpsc::channel());
+        let reports = FlushReports::default();
+        let (sender, reported) = mpsc::channel();
         let flush = |first: u64| {
             let sender = sender.clone();
             reports.on_flushed(first, move || sender.send(first).unwrap());
@@ -71,7 +72,8 @@ mod tests {
         let made = || Vec::from_iter(reported.try_iter());
         flush(1);
         assert_eq!(made(), [1], "no request is in flight");
-        let (fast, _slow) = (reports.await_answer(4), reports.await_answer(4));
+        let fast = reports.await_answer(4);
+        let _slow = reports.await_answer(4);
         flush(2);
         flush(3);
         assert!(made().is_empty());

@@ -317,7 +317,8 @@ impl RaftLogStorage<TypeConfig> for RaftLogStore {
             rows.push((items.last().map_or(0, |(at, _, _)| at.index), row));
         }
         let append = self.shared.memory.lock().tail.append(items);
-        let (shared, first) = (Arc::downgrade(&self.shared), rows.first().map_or(0, |(index, _)| *index));
+        let shared = Arc::downgrade(&self.shared);
+        let first = rows.first().map_or(0, |(index, _)| *index);
         let done: Done = Box::new(move |result| {
             let shared = shared.upgrade().inspect(|shared| shared.on_appended(append, &result));
             match shared.filter(|_| result.is_ok()) {

@@ -137,7 +137,8 @@ impl<E: Clone> LogTail<E> {
     /// Looks up a range of indexes. Parts outside the log are ignored.
     pub(super) fn find(&self, range: Range<u64>) -> Found<E> {
         let entries = self.first.zip(self.last).map_or(0..0, |(first, last)| first..last.index + 1);
-        let (start, end) = (range.start.max(entries.start), range.end.min(entries.end));
+        let start = range.start.max(entries.start);
+        let end = range.end.min(entries.end);
         if start >= end {
             return Found { stored: start..start, entries: Vec::new() };
         }

@@ -77,7 +77,8 @@ impl MemberChange {
     }
 
     pub(super) fn read(row: &mut RowReader<'_>) -> Option<Self> {
-        let (kind, peer) = (row.byte()?, PeerId::from_bytes(row.bytes()?).ok()?);
+        let kind = row.byte()?;
+        let peer = PeerId::from_bytes(row.bytes()?).ok()?;
         Some(match kind {
             1 => Self::AddLearner(peer),
             2 => Self::Promote(peer),
@@ -134,7 +135,8 @@ impl ChangeRefused {
     }
 
     pub(super) fn read(row: &mut RowReader<'_>) -> Option<Self> {
-        let (kind, peer) = (row.byte()?, PeerId::from_bytes(row.bytes()?).ok()?);
+        let kind = row.byte()?;
+        let peer = PeerId::from_bytes(row.bytes()?).ok()?;
         Some(match kind {
             1 => Self::LastVoter(peer),
             2 => Self::NotMember(peer),

@@ -265,7 +265,8 @@ impl Request {
                 let vote = take_vote(&mut row)?;
                 let applied = AppliedRow::decode(row.bytes()?)?;
                 codec::stored_membership(&applied.membership)?;
-                let (chunks, digest) = (row.int()?, row.fixed(32)?.try_into().ok()?);
+                let chunks = row.int()?;
+                let digest = row.fixed(32)?.try_into().ok()?;
                 Self::Install { vote, applied, chunks, digest }
             }
             7 => return Some(Self::Propose(row.rest().to_vec())),
@@ -368,7 +369,8 @@ impl Answer {
             12 => Self::ReadIndex(row.int()?),
             13 => Self::Changed(row.int()?),
             14 => {
-                let (is_voter, is_known) = (flag(&mut row)?, flag(&mut row)?);
+                let is_voter = flag(&mut row)?;
+                let is_known = flag(&mut row)?;
                 Self::Lag { is_voter, lag: is_known.then_some(row.int()?) }
             }
             15 => Self::Refused(ChangeRefused::read(&mut row)?),

@@ -6,11 +6,11 @@ use super::{
     client::{CallError, Client, refused, unexpected},
     codec,
     log_store::RaftLogStore,
-    messages::{Answer, MAX_OFFERED, Request, UNREADABLE},
+    messages::{Answer, MAX_OFFERED, Request},
     pipeline::{Appended, Pipeline},
     position::LogPosition,
     rows::AppliedRow,
-    snapshot::{Chunk, ChunkName, ChunkSource, Chunks, Digest, Place, Section, SnapshotBody, sum_of},
+    snapshot::{Chunk, ChunkName, ChunkSource, Chunks, Digest, SnapshotBody, sum_of},
     type_config::{TypeConfig, Vote, alias},
 };
 use cluster_core::ports::{datastore::StoreError, raft::RaftLane};
@@ -73,18 +73,6 @@ impl Client {
         Ok(sent)
     }
 
-    /// Returns whether the member runs 0.3.0, which cannot read an offer that names the section of the tables.
-    async fn lacks_tables(&self, last: Option<LogPosition>) -> Result<bool, CallError> {
-        let Some(last) = last else { return Ok(false) };
-        let place = Place { section: Section::Tables, after: Vec::new() };
-        let parts = vec![ChunkName { place, upto: Some(vec![0]), sum: Default::default() }];
-        match self.call(Request::Offer { last, parts }, CHUNK_TIMEOUT).await? {
-            Answer::Missing(_) => Ok(false),
-            Answer::Failed(cause) if cause == UNREADABLE => Ok(true),
-            answer => Err(refused(answer)),
-        }
-    }
-
     /// Sends a snapshot one chunk at a time, waiting until each is stored, and then asks the receiver to install it.
     async fn send_snapshot(
         &self,
@@ -104,13 +92,10 @@ impl Client {
             clock,
             cluster,
         };
-        let view = source.clone();
-        let has_tables = cluster_runtime::blocking(move || view.has_tables()).await;
-        if has_tables.map_err(|error| broken(&error))?.map_err(|error| broken(&error))? {
-            source.is_for_0_3 = self.lacks_tables(applied.last).await?;
-        }
+
         let mut digest = Digest::default();
-        let (mut chunks, mut sent) = (0, 0);
+        let mut chunks = 0;
+        let mut sent = 0;
         loop {
             let read = cluster_runtime::blocking(move || {
                 let group = next_group(&mut source);

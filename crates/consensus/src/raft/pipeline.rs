@@ -111,7 +111,8 @@ impl<'s, S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<'s
     /// Keeps sending openraft's requests until the member's next answer arrives. Returns that answer and a flag that is
     /// `false` if a failure has ended the stream.
     pub(super) async fn next(&mut self) -> Option<(Appended, bool)> {
-        let (waiting, peer) = (&self.client.caller.waiting_members, self.client.target.peer());
+        let waiting = &self.client.caller.waiting_members;
+        let peer = self.client.target.peer();
         loop {
             let has_room = self.under_way.len() < WINDOW && self.rests_until.is_none();
             let latest = self.held.as_ref().map(|(_, latest)| *latest);
@@ -328,7 +329,9 @@ mod tests {
     /// its own after `waits_after`. Returns when each answer came, in milliseconds.
     async fn answered_after(waits_after: Duration) -> Vec<u128> {
         let caller = Caller::new(Arc::new(Taker(RunId::random(), Mutex::default())));
-        let (peer, other, began) = (PeerId::random(), PeerId::random(), Instant::now());
+        let peer = PeerId::random();
+        let other = PeerId::random();
+        let began = Instant::now();
         caller.spares.set_voters([peer, other].into_iter());
         caller.spares.on_stored(other, LogPosition { term: 1, index: 6 }, None, began);
         let (mut log, _) = RaftLogStore::open(Arc::new(MemoryStore::new())).unwrap();
@@ -337,7 +340,8 @@ mod tests {
         tokio::time::pause();
         let client = Network { caller, log }.new_client(peer.into(), &EmptyNode {}).await;
         let input = stream::iter([request(5..7, 4), request(7..9, 4), request(9..11, 4)]);
-        let (mut pipeline, began) = (Pipeline::new(&client, input, Duration::from_secs(1)), Instant::now());
+        let mut pipeline = Pipeline::new(&client, input, Duration::from_secs(1));
+        let began = Instant::now();
         let waiting = client.caller.waiting_members.clone();
         tokio::spawn(async move {
             tokio::time::sleep(waits_after).await;
@@ -362,7 +366,8 @@ mod tests {
 
     #[test]
     fn more_entries_are_expected_only_while_they_come_fast() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let mut pace = Pace::default();
+        let start = Instant::now();
         assert!(!pace.expects_more(start));
         pace.note(1, start);
         assert!(!pace.expects_more(start), "one alone");

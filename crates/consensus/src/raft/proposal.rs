@@ -17,16 +17,16 @@ const VERSION: u8 = 6;
 /// The version of a change of claims by [`Rules::V2`], whose ends have the date of the proposal. 0.6.0 can apply it.
 const CLAIMS_V2: u8 = 5;
 
-/// The version of a proposal with rows of tables, or with a change of claims by [`Rules::V1`]. 0.4.0 can apply it.
+/// The version of a proposal with rows of tables, or with a change of claims by [`Rules::V1`].
 const CLAIMS_V1: u8 = 4;
 
-/// The version of a proposal without rows of tables and claims. 0.3.0 can apply it.
+/// The version of a proposal without rows of tables and claims.
 const WITHOUT_ROWS: u8 = 3;
 
-/// The version of a proposal that is no repair and names no allocations. Older releases can apply it.
+/// The version of a proposal that is no repair and names no allocations.
 const PLAIN: u8 = 2;
 
-/// The first byte of an entry that holds rows of tables in place of a proposal. 0.3.0 can apply it.
+/// The first byte of an entry that holds rows of tables in place of a proposal.
 const ROWS: u8 = 0x80;
 
 /// The first byte of an entry that also raises floors of tables.

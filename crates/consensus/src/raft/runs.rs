@@ -112,14 +112,17 @@ impl Heard {
 
     fn note(&mut self, run: RunId, now: Instant) {
         if run == self.current {
-            (self.spoke, self.instead) = (now, None);
+            self.spoke = now;
+            self.instead = None;
         } else if self.earlier.contains(&run) {
             self.note_earlier(run, now);
         } else {
             // A new run ID means a restart or a second process. Reset duplicate detection, since a previously detected
             // duplicate may have exited.
             self.replace(run, now);
-            (self.since, self.late, self.duplicate) = (now, None, None);
+            self.since = now;
+            self.late = None;
+            self.duplicate = None;
         }
     }
 
@@ -128,7 +131,8 @@ impl Heard {
             self.earlier.pop_front();
         }
         self.earlier.push_back(std::mem::replace(&mut self.current, run));
-        (self.spoke, self.instead) = (now, None);
+        self.spoke = now;
+        self.instead = None;
     }
 
     /// Handles a message with an earlier run ID. The message may simply be delayed, or that process may still be
@@ -210,7 +214,8 @@ impl Runs {
         let heard = all.entry(peer).or_insert_with(|| Heard::new(run, now));
         let before = heard.duplicate;
         heard.note(run, now);
-        let (current, duplicate) = (heard.current, heard.duplicate);
+        let current = heard.current;
+        let duplicate = heard.duplicate;
         drop(all);
         match duplicate {
             None if run == current => Speaker::Peer,
@@ -300,7 +305,9 @@ mod tests {
 
     #[test]
     fn late_messages_do_not_turn_a_restart_into_a_duplicate() {
-        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
+        let known = Runs::default();
+        let peer = PeerId::random();
+        let start = Instant::now();
         let [one, two, _] = runs();
         assert_eq!(known.hear(peer, one, start), Speaker::Peer);
         assert_eq!(known.hear(peer, two, start), Speaker::Peer);
@@ -318,7 +325,9 @@ mod tests {
 
     #[test]
     fn a_living_process_soon_counts_again_despite_late_messages() {
-        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
+        let known = Runs::default();
+        let peer = PeerId::random();
+        let start = Instant::now();
         let [gone, living, _] = runs();
         known.hear(peer, living, start);
         let mut at = start + RESTART_GRACE;
@@ -338,7 +347,9 @@ mod tests {
 
     #[test]
     fn duplicates_that_send_in_long_turns_are_found() {
-        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
+        let known = Runs::default();
+        let peer = PeerId::random();
+        let start = Instant::now();
         let [one, two, _] = runs();
         let turns = (0..20).flat_map(|turn| (0..30).map(move |word| (turn, word)));
         let found = turns.into_iter().find(|(turn, word)| {
@@ -363,7 +374,9 @@ mod tests {
 
     #[test]
     fn duplicates_are_both_refused_until_one_restarts() {
-        let (known, peer, start) = (Runs::default(), PeerId::random(), Instant::now());
+        let known = Runs::default();
+        let peer = PeerId::random();
+        let start = Instant::now();
         let [one, two, three] = runs();
         known.hear(peer, one, start);
         known.hear(peer, two, start);

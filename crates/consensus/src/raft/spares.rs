@@ -73,7 +73,8 @@ mod tests {
     }
 
     fn of(count: usize) -> (Spares, Vec<PeerId>) {
-        let (spares, peers) = (Spares::default(), (0..count).map(|_| PeerId::random()).collect::<Vec<_>>());
+        let spares = Spares::default();
+        let peers = (0..count).map(|_| PeerId::random()).collect::<Vec<_>>();
         spares.set_voters(peers.iter().copied());
         (spares, peers)
     }
@@ -81,7 +82,8 @@ mod tests {
     #[test]
     fn only_the_voters_beyond_a_majority_rest() {
         for (others, resting) in [(1, 0), (2, 1), (3, 1), (4, 2), (6, 3)] {
-            let ((spares, peers), now) = (of(others), Instant::now());
+            let (spares, peers) = of(others);
+            let now = Instant::now();
             let rests = |peer: &&PeerId| spares.on_stored(**peer, at(1), Some(now + DELAY), now).is_some();
             assert_eq!(peers.iter().filter(rests).count(), resting, "{others}");
             assert_eq!(spares.on_stored(PeerId::random(), at(1), Some(now + DELAY), now), None, "a learner");
@@ -90,7 +92,8 @@ mod tests {
 
     #[test]
     fn nobody_relies_on_a_voter_that_rests_or_lags() {
-        let ((spares, peers), now) = (of(2), Instant::now());
+        let (spares, peers) = of(2);
+        let now = Instant::now();
         let stored =
             |voter: usize, index, now| spares.on_stored(peers[voter], at(index), Some(now + DELAY), now);
         assert_eq!((stored(0, 1, now), stored(1, 1, now)), (None, Some(now + DELAY)));

@@ -242,7 +242,8 @@ impl StateMachine<TypeConfig> for RaftStateMachine {
     {
         while let Some(item) = entries.next().await {
             let mut group = ApplyGroup::after(&self.applied);
-            let (mut applied, mut responders) = (Vec::new(), Vec::new());
+            let mut applied = Vec::new();
+            let mut responders = Vec::new();
             let mut next = Some(item);
             while let Some(item) = next {
                 let (entry, responder) = item?;

@@ -123,8 +123,9 @@ mod tests {
     #[tokio::test]
     async fn each_submission_gets_the_outcome_of_its_own_entry() {
         let waiters = Arc::new(Waiters::default());
-        let (mut one, mut two, three) =
-            (waiters.register(1, 1), waiters.register(2, 1), waiters.register(3, 1));
+        let mut one = waiters.register(1, 1);
+        let mut two = waiters.register(2, 1);
+        let three = waiters.register(3, 1);
         drop(three);
         assert_eq!(waiters.len(), 2);
         waiters.answer(2, Err(Rejection::NotPinned.into()));
@@ -140,7 +141,8 @@ mod tests {
         let waiters = Arc::new(Waiters::default());
         let mut unseen = waiters.register(1, 1);
         waiters.mark_uncertain();
-        let (mut passed, mut next) = (waiters.register(2, 1), waiters.register(3, 2));
+        let mut passed = waiters.register(2, 1);
+        let mut next = waiters.register(3, 2);
         waiters.reach(1);
         assert_eq!(waiters.len(), 3);
         waiters.reach(2);

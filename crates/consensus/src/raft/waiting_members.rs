@@ -45,8 +45,10 @@ mod tests {
 
     #[test]
     fn a_member_may_wait_for_a_while_after_its_request() {
-        let (members, one, other, now) =
-            (WaitingMembers::default(), PeerId::random(), PeerId::random(), Instant::now());
+        let members = WaitingMembers::default();
+        let one = PeerId::random();
+        let other = PeerId::random();
+        let now = Instant::now();
         members.note(one, now);
         assert!(members.may_wait(&one, now + WAITING / 2));
         assert!(!members.may_wait(&one, now + WAITING) && !members.may_wait(&other, now));

@@ -26,7 +26,9 @@ impl Delivered {
     ) -> Result<Option<u64>, ApiError> {
         let on = |peer: PeerId| async move { (peer, assemble_on(roster, peer, roots).await) };
         let mut running = FuturesUnordered::from_iter(self.partial.drain(..).map(on));
-        let (mut bytes, mut deadline, mut failure) = (None, None, None);
+        let mut bytes = None;
+        let mut deadline = None;
+        let mut failure = None;
         loop {
             if self.complete >= self.destinations.wanted {
                 deadline.get_or_insert(
@@ -40,7 +42,8 @@ impl Delivered {
             let Some((peer, outcome)) = next else { break };
             let (cause, is_lost) = match outcome {
                 Ok(Assembled::Complete(size)) => {
-                    (self.complete, bytes) = (self.complete + 1, bytes.max(Some(size)));
+                    self.complete += 1;
+                    bytes = bytes.max(Some(size));
                     continue;
                 }
                 Ok(Assembled::Denied(block)) => return Err(ApiError::Denied(block)),
@@ -61,7 +64,8 @@ impl Delivered {
                 running.push(on(spare));
             }
         }
-        let (complete, wanted) = (self.complete, self.destinations.wanted);
+        let complete = self.complete;
+        let wanted = self.destinations.wanted;
         match failure.unwrap_or_default() {
             _ if complete >= wanted => Ok(bytes),
             (cause, false) if complete == 0 => Err(ApiError::Impossible { what: CANNOT_ASSEMBLE, cause }),

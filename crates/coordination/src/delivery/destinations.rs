@@ -25,7 +25,9 @@ impl Destinations {
             return None;
         }
         // The spares were ranked when the upload began. One may have been drained or removed since.
-        let (responding, departing, may_hold) = (roster.reachable(), roster.departing(), roster.may_hold());
+        let responding = roster.reachable();
+        let departing = roster.departing();
+        let may_hold = roster.may_hold();
         self.spares.retain(|peer| !departing.contains(peer) && may_hold(peer));
         let place = self
             .spares

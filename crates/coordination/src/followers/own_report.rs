@@ -24,8 +24,8 @@ impl ShareKeeper {
             self.measuring.wanted.notify_one();
         }
         let on_disk = self.stored_share().await?.map_or(u64::MAX, |stored| stored.bytes);
-        let (pins, sizes) =
-            (counters.get(Counter::State(TrackedState::Pinned)), counters.get(Counter::Bytes));
+        let pins = counters.get(Counter::State(TrackedState::Pinned));
+        let sizes = counters.get(Counter::Bytes);
         let bytes = sizes.min(on_disk).min(self.repo_size(sizes / pins.max(1)).await);
         Ok(Share { pins, bytes, limit: self.limit })
     }
@@ -45,7 +45,8 @@ impl ShareKeeper {
     }
 
     pub(crate) async fn health(&self) -> Result<FollowerHealth, ApiError> {
-        let (connected, traffic) = (self.roster.connections(), self.network.traffic());
+        let connected = self.roster.connections();
+        let traffic = self.network.traffic();
         Ok(FollowerHealth {
             connections: connected.len(),
             trusted_connections: connected.iter().filter(|peer| self.roster.is_writer(peer)).count(),
@@ -61,8 +62,8 @@ impl ShareKeeper {
 
     pub(super) fn trusted_heard(&self) -> Option<UnixMillis> {
         let heard = |peer: &PeerId| self.metrics.last_heard(peer).filter(|_| *peer != self.roster.local);
-        let (newest, mut known) =
-            (self.roster.known_writers([]).iter().filter_map(heard).max(), self.trusted_heard.lock());
+        let newest = self.roster.known_writers([]).iter().filter_map(heard).max();
+        let mut known = self.trusted_heard.lock();
         *known = newest.max(*known);
         *known
     }

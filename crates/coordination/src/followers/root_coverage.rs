@@ -27,7 +27,8 @@ pub(crate) async fn add_root_coverage(
     sharding: &Sharding,
     report: &mut FollowersReport,
 ) -> Result<(), ApiError> {
-    let (records, mut samples) = (sharding.records().await?, Vec::new());
+    let records = sharding.records().await?;
+    let mut samples = Vec::new();
     let roots = shown_roots(&records);
     let per_root = (SAMPLE / roots.len().max(1)).max(MIN_PER_ROOT);
     for record in roots.into_values() {
@@ -58,8 +59,8 @@ pub(crate) async fn add_root_coverage(
             .filter(|(_, it)| it.on_peer.status == TrackerStatus::Pinned);
         Vec::from_iter(held.map(|(key, _)| key))
     };
-    let (mut answers, deadline) =
-        (stream::iter(calls).map(ask).buffer_unordered(ASKED_AT_ONCE), Instant::now() + TIME_LIMIT);
+    let mut answers = stream::iter(calls).map(ask).buffer_unordered(ASKED_AT_ONCE);
+    let deadline = Instant::now() + TIME_LIMIT;
     let mut held = HashSet::new();
     while let Ok(Some(keys)) = timeout_at(deadline, answers.next()).await {
         held.extend(keys);

@@ -67,7 +67,9 @@ impl Sampler {
     }
 
     async fn refresh(self: Arc<Self>) -> Result<Arc<Sample>, ApiError> {
-        let (mut last, batch, began) = (self.last.lock().await, self.pinset.newest_batch(), Instant::now());
+        let mut last = self.last.lock().await;
+        let batch = self.pinset.newest_batch();
+        let began = Instant::now();
         if let Some(last) = last.as_ref().filter(|last| last.batch == batch || began < last.fresh_until) {
             return Ok(last.clone());
         }
@@ -79,7 +81,9 @@ impl Sampler {
 }
 
 fn scan(store: &dyn Datastore) -> Result<(Vec<Sampled>, u64), ApiError> {
-    let (mut cursor, mut lowest, mut total) = (Cursor::all(Tree::Tracker), BinaryHeap::new(), 0);
+    let mut cursor = Cursor::all(Tree::Tracker);
+    let mut lowest = BinaryHeap::new();
+    let mut total = 0;
     while !cursor.is_done() {
         for (key, row) in cursor.next_page(store, 1024)? {
             let (Ok(key), Some(TrackerRow { state, .. })) =

@@ -34,7 +34,8 @@ const DIALS: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::f
 impl ShareKeeper {
     /// Keeps connections to enough other followers. By themselves, they would only know the host.
     pub(super) async fn connect_to_followers(&self) {
-        let (roster, mut failures) = (&self.roster, 0);
+        let roster = &self.roster;
+        let mut failures = 0;
         loop {
             sleep(DIALS.after(failures)).await;
             let connected = roster.connections();
@@ -71,8 +72,8 @@ impl ShareKeeper {
         if others.iter().all(|(peer, ..)| !responding.contains(peer)) {
             return Ok(BTreeSet::new());
         }
-        let (pins, mut waiting) =
-            (BTreeMap::from_iter(pins.iter().map(|pin| (pin.key.clone(), pin))), BTreeMap::new());
+        let pins = BTreeMap::from_iter(pins.iter().map(|pin| (pin.key.clone(), pin)));
+        let mut waiting = BTreeMap::new();
         let found = self.pinset.pins_of(pins.keys().cloned().collect()).await?;
         let seeded = self.pinset.view(|view| {
             found.into_iter().map(|(pin, _)| Ok((seed_of(view, &pin)?, pin))).collect::<Result<Vec<_>, _>>()

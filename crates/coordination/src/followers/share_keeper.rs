@@ -114,23 +114,22 @@ impl ShareKeeper {
     }
 
     async fn keep(&self) {
-        let (mut rounds, failures) = (
-            Rounds {
-                last: Instant::now(),
-                delay: SHORTEST_DELAY,
-                settled_at: None,
-                collection_failed_at: None,
-                awaits_kubo: false,
-                full_at: None,
-                spent_at: None,
-                sizes: 0,
-                has_garbage: true,
-                shared: SharedBlocks::default(),
-                estimated_at: 0,
-            },
-            JobFailures::default(),
-        );
-        let (mut has_no_share, mut noted) = (false, Instant::now());
+        let mut rounds = Rounds {
+            last: Instant::now(),
+            delay: SHORTEST_DELAY,
+            settled_at: None,
+            collection_failed_at: None,
+            awaits_kubo: false,
+            full_at: None,
+            spent_at: None,
+            sizes: 0,
+            has_garbage: true,
+            shared: SharedBlocks::default(),
+            estimated_at: 0,
+        };
+        let failures = JobFailures::default();
+        let mut has_no_share = false;
+        let mut noted = Instant::now();
         while self.roster.is_follower || !has_no_share {
             if self.roster.is_follower && (self.limit.is_some() || self.roster.is_collaborative()) {
                 failures.report("choose this follower's share", round(self.update(&mut rounds)).await);
@@ -146,8 +145,9 @@ impl ShareKeeper {
     }
 
     async fn update(&self, rounds: &mut Rounds) -> Result<(), ApiError> {
-        let (batch, rows, shards) =
-            (self.pinset.newest_batch(), self.roster.rows(), self.sharding.known_shards());
+        let batch = self.pinset.newest_batch();
+        let rows = self.roster.rows();
+        let shards = self.sharding.known_shards();
         if rounds
             .settled_at
             .as_ref()
@@ -168,8 +168,10 @@ impl ShareKeeper {
             rounds.settled_at = None;
             return Ok(());
         };
-        (rounds.last, rounds.settled_at) = (Instant::now(), None);
-        let (is_collaborative, spent) = (self.roster.is_collaborative(), self.informers.budget.take_spent());
+        rounds.last = Instant::now();
+        rounds.settled_at = None;
+        let is_collaborative = self.roster.is_collaborative();
+        let spent = self.informers.budget.take_spent();
         let stored = self.stored_share().await?;
         let before = stored.clone().unwrap_or_default();
         let mut scan = self.scan(is_collaborative, limit, before.planned.clone()).await?;
@@ -205,7 +207,8 @@ impl ShareKeeper {
             .any(|pin| builds_on_stored(pin, without_garbage) && !builds_on_stored(pin, space));
         let considered = candidates.len();
         let ShareChange { mut take, mut evict } = space.choose(candidates, held);
-        let (is_full, inside) = (take.len() < considered, scan.measured + scan.unmeasured);
+        let is_full = take.len() < considered;
+        let inside = scan.measured + scan.unmeasured;
         let sixteenths = if is_full {
             16 * (inside + take.len() as u64 - evict.len() as u64) / (inside + scan.outside)
         } else {
@@ -228,11 +231,9 @@ impl ShareKeeper {
         let is_settled = take.is_empty() && evict.is_empty() && may_collect && !must_collect;
 
         // An evicted copy may be the last one. But the limit comes first, and a Go host confirms nothing to a follower.
-        let (mut excess, mut dropped, mut released) = (
-            usage.live.saturating_add(estimated).saturating_sub(limit),
-            scan.misfits.clone(),
-            scan.strays.clone(),
-        );
+        let mut excess = usage.live.saturating_add(estimated).saturating_sub(limit);
+        let mut dropped = scan.misfits.clone();
+        let mut released = scan.strays.clone();
         dropped.extend(scan.replaced.iter().filter(|_| excess > 0).cloned());
         let surplus = scan.surplus.iter().filter(|_| !scan.is_unpinning).map(|pin| (pin, true));
         for (pin, may_wait) in surplus.chain(evict.iter().map(|pin| (pin, is_collaborative))) {
@@ -280,7 +281,8 @@ impl ShareKeeper {
         rounds: &mut Rounds,
     ) -> Result<u64, ApiError> {
         let may_collect = may_collect && !needs_garbage(&pins, &scan, space);
-        let (is_idle, waiting) = (pins.is_empty() && scan.queued == 0, self.unseeded(&pins).await?);
+        let is_idle = pins.is_empty() && scan.queued == 0;
+        let waiting = self.unseeded(&pins).await?;
         // The estimate is only as good as the number of sizes behind it.
         let mut guesses = 0..scan.measured.saturating_sub(scan.unmeasured).max(1);
         pins.retain(|pin| {
@@ -290,7 +292,8 @@ impl ShareKeeper {
         pins.sort_by_key(|pin| !builds_on_stored(pin, space));
         pins.truncate(WINDOW.saturating_sub(scan.queued));
 
-        let (Usage { sizes, live, mut on_disk }, estimated) = (usage, space.used - scan.bytes);
+        let Usage { sizes, live, mut on_disk } = usage;
+        let estimated = space.used - scan.bytes;
         let needed = match pins.first() {
             Some(pin) => space.growth(pin).saturating_add(estimated),
             // Garbage must not eat up the space that is offered for uploads, or that the next version needs.
@@ -300,7 +303,8 @@ impl ShareKeeper {
         if may_collect && (must_collect || (on_disk > live && on_disk.saturating_add(needed) > space.limit)) {
             if self.try_collection(rounds).await {
                 on_disk = live.min(self.repo_size(scan.largest).await.saturating_add(scan.pending_bytes));
-                (rounds.has_garbage, rounds.settled_at) = (false, None);
+                rounds.has_garbage = false;
+                rounds.settled_at = None;
                 // The blocks that a pin was to share may be gone.
                 rounds.shared.forget();
                 pins.retain(|pin| pin.shared == 0);
@@ -354,7 +358,8 @@ impl ShareKeeper {
         limit: u64,
         planned: BTreeMap<PinKey, u64>,
     ) -> Result<ShareScan, ApiError> {
-        let (local, denied) = (self.roster.local, self.roster.takedowns.clone());
+        let local = self.roster.local;
+        let denied = self.roster.takedowns.clone();
         let first = self.sharding.known_shards().first_within(limit / 20);
         self.pinset
             .read(move |store| ShareScan::read(store, local, takes_any, limit, &denied, &planned, &first))

@@ -75,7 +75,9 @@ impl ShareScan {
         planned: &BTreeMap<PinKey, u64>,
         first: &BTreeSet<PinKey>,
     ) -> Result<Self, ApiError> {
-        let (mut scan, mut cursor, seed) = (Self::default(), TrackedCursor::all(), Seed::of_peer(&local));
+        let mut scan = Self::default();
+        let mut cursor = TrackedCursor::all();
+        let seed = Seed::of_peer(&local);
         let note =
             |list: &mut Vec<PinKey>, key: &PinKey| list.extend((list.len() < WINDOW).then(|| key.clone()));
         loop {

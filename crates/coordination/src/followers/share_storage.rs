@@ -79,7 +79,9 @@ impl ShareKeeper {
     }
 
     async fn run_collection(&self) -> Result<(), ApiError> {
-        let (mut items, mut has_removed, mut failure) = (self.ipfs.collect_garbage(), false, None);
+        let mut items = self.ipfs.collect_garbage();
+        let mut has_removed = false;
+        let mut failure = None;
         while let Some(item) = items.try_next().await? {
             match item {
                 GcItem::Removed(_) => has_removed = true,

@@ -40,7 +40,8 @@ impl ShareKeeper {
         let keys = Vec::from_iter(
             cids.iter().take(PER_QUERY).map_while(|cid| Some(PinKey::from_cid(&cid.parse::<Cid>().ok()?))),
         );
-        let (mut sorted, mut sizes) = (keys.clone(), HashMap::new());
+        let mut sorted = keys.clone();
+        let mut sizes = HashMap::new();
         sorted.sort_unstable();
         sorted.dedup();
         for read::Tracked { key, pin, row } in

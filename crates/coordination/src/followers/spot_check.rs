@@ -15,7 +15,8 @@ pub(super) fn pick<T>(mut all: Vec<T>) -> Option<T> {
 
 /// Adds the bytes that were sent to `received`.
 pub(super) async fn check_pin(follower: &dyn ContentSource, pin: &Pin, received: &mut usize) -> CheckResult {
-    let (mut cid, mut result) = (cid_format::lengthen(&pin.cid), CheckResult::Unchecked);
+    let mut cid = cid_format::lengthen(&pin.cid);
+    let mut result = CheckResult::Unchecked;
     for _ in 0..if pin.depth == PinDepth::RECURSIVE { MAX_DEPTH } else { 1 } {
         let block = match follower.fetch(&[cid]).await.map(|answers| answers.into_iter().next()) {
             Ok(Some(Some(block))) => block,

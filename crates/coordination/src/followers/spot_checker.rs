@@ -130,7 +130,8 @@ impl SpotChecker {
     }
 
     fn read_pings(&self) {
-        let (roster, mut followers) = (&self.roster, self.followers.lock());
+        let roster = &self.roster;
+        let mut followers = self.followers.lock();
         let running =
             BTreeSet::from_iter(roster.running().into_iter().filter(|peer| !roster.is_writer(peer)));
         let is_crowded = followers.len() >= MAX_FOLLOWERS;
@@ -154,13 +155,14 @@ impl SpotChecker {
                 continue;
             };
             let info = &mut followers.entry(peer).or_default().info;
-            (info.is_online, info.is_go) = (true, ping.report.is_none());
+            info.is_online = true;
+            info.is_go = ping.report.is_none();
             info.peername = ping.peername.chars().take(MAX_TEXT).collect();
             info.last_contact = self.metrics.last_heard(&peer).unwrap_or(info.last_contact);
         }
     }
 
-    /// Returns the fingerprints that it claims; none for a release before 0.5.0.
+    /// Returns the fingerprints that it claims; none for a Go peer.
     async fn ask_for_share(&self, peer: PeerId) -> Result<Vec<u32>, CallError> {
         self.followers.lock().entry(peer).and_modify(|follower| follower.asked = Some(Instant::now()));
         let ShareReport { share, mut held } =
@@ -194,7 +196,8 @@ impl SpotChecker {
         position: &mut Option<PinKey>,
         received: &mut usize,
     ) -> Result<CheckResult, ApiError> {
-        let (sample, held) = (self.sampler.sample().await?, self.ask_for_share(peer).await?);
+        let sample = self.sampler.sample().await?;
+        let held = self.ask_for_share(peer).await?;
         let claimed = sample.pins.iter().filter(|pin| {
             held.binary_search(&pin.fingerprint()).is_ok() && inlined(&pin.key.cid()).is_none()
         });
@@ -205,8 +208,8 @@ impl SpotChecker {
         let mut others = self.statuses(peer, others.into_iter().map(|other| other.key).collect()).await?;
         others.retain(|(_, status)| *status == TrackerStatus::Pinned);
 
-        let (source, mut result) =
-            (self.content.source(peer).ok_or(ApiError::NotReady)?, CheckResult::Unchecked);
+        let source = self.content.source(peer).ok_or(ApiError::NotReady)?;
+        let mut result = CheckResult::Unchecked;
         for (pin, _) in self
             .pinset
             .pins_of(Vec::from_iter(BTreeSet::from_iter(
@@ -260,7 +263,8 @@ impl SpotChecker {
                 self.pinset.view(cluster_core::pinset::counters::Counters::load).await?.pins();
             return Ok(report);
         }
-        let (sample, followers) = (self.sampler.sample().await?, self.followers.lock());
+        let sample = self.sampler.sample().await?;
+        let followers = self.followers.lock();
         let counted = followers
             .values()
             .filter(|it| matches!(it.info.result, CheckResult::Passed | CheckResult::Unchecked));

@@ -84,7 +84,8 @@ impl Risk {
     pub(crate) fn unknown_pins_problem(&self) -> Option<Problem> {
         let cause = "only this peer has them, and they are not in the pinset. `cluster-ctl pin add` has them copied; \
                      `pin rm` after that gives them up";
-        let (pins, example) = (self.unknown_pins.len() as u64, self.unknown_pins.first().copied());
+        let pins = self.unknown_pins.len() as u64;
+        let example = self.unknown_pins.first().copied();
         example.map(|_| Problem { pins, cause: cause.to_owned(), example })
     }
 }
@@ -143,17 +144,20 @@ impl Decommission {
     }
 
     async fn examine(&self, leaving: Leaving, risk: &mut Risk) -> Result<(), Stop> {
-        let (roster, peer) = (&*self.roster, leaving.peer);
+        let roster = &*self.roster;
+        let peer = leaving.peer;
         let answer = match LocalState::ask(roster, peer).await {
             Err(CallError::Failed { .. }) if leaving.is_daemon_down => None,
             answer => answer?,
         };
-        let (has_answered, state) = (answer.is_some(), answer.unwrap_or_default());
+        let has_answered = answer.is_some();
+        let state = answer.unwrap_or_default();
         let others = match state.kubo.mfs_root.is_some() || !state.kubo.keys.is_empty() {
             true => LocalStates::of_writers(&self.sync_status).await,
             false => LocalStates::default(),
         };
-        let (kubo, mut pending) = (KuboCopies { roster, peer, state: &state, others: &others }, None);
+        let kubo = KuboCopies { roster, peer, state: &state, others: &others };
+        let mut pending = None;
         // Backwards, so that what moves on meanwhile is still seen: an upload as a change, and that as a pin.
         for kind in StateKind::ALL.into_iter().rev() {
             match kind {
@@ -238,11 +242,12 @@ impl Decommission {
 
     /// Gets the guarded tables of `peer` to a peer that stays, by way of this one.
     async fn secure_tables(&self, peer: PeerId, state: &LocalState, risk: &mut Risk) -> Result<(), Stop> {
-        let (roster, tables) = (&self.roster, &self.sync_status.tables);
+        let roster = &self.roster;
+        let tables = &self.sync_status.tables;
         if !roster.is_writer(&peer) {
             return Ok(());
         }
-        // Raft's log brings them. A peer of 0.4.0 does not say whether it has any, so that is not asked first.
+        // Raft's log brings them.
         let have_arrived = roster.is_raft || tables.count_replicas(vec![peer]).await == 1;
         require(have_arrived, "the peer has tokens, tenants or keys that have not arrived here yet")?;
         let mut heirs = roster.staying();
@@ -309,7 +314,8 @@ impl Decommission {
             let kept = cids.len() as u64;
             let roots = self.roots_among(cids).await?;
             risk.lacking_roots.include(&roots);
-            (risk.at_risk, risk.copying) = (risk.at_risk + kept, risk.copying + kept);
+            risk.at_risk += kept;
+            risk.copying += kept;
         }
     }
 

@@ -82,8 +82,9 @@ impl Health {
     /// Like [`Health::describe_members`], followed by the silent peers that hold pins or may change the pinset. A peer that
     /// does not answer has the name that it last gave.
     fn describe_all(&self) -> impl Stream<Item = Result<PeerInfo, ApiError>> + Send + use<> {
-        let (roster, sync_status, pinset) =
-            (self.roster.clone(), self.sync_status.clone(), self.pinset.clone());
+        let roster = self.roster.clone();
+        let sync_status = self.sync_status.clone();
+        let pinset = self.pinset.clone();
         let members = roster.members();
         let silent = async move {
             let mut peers = BTreeSet::from_iter(sync_status.writers().await.into_keys());
@@ -260,7 +261,8 @@ impl HealthApi for Health {
         if self.roster.is_follower {
             return Vec::new();
         }
-        let (is_listed, mut alerts) = (self.roster.listed(), self.metrics.alerts());
+        let is_listed = self.roster.listed();
+        let mut alerts = self.metrics.alerts();
         alerts.retain(|alert| is_listed(&alert.metric.peer));
         alerts
     }
@@ -270,7 +272,8 @@ impl HealthApi for Health {
     }
 
     fn metrics(&self, name: &str) -> Vec<Metric> {
-        let (is_listed, mut metrics) = (self.roster.listed(), self.metrics.metrics(name));
+        let is_listed = self.roster.listed();
+        let mut metrics = self.metrics.metrics(name);
         metrics.retain(|metric| is_listed(&metric.peer));
         metrics
     }

@@ -145,7 +145,8 @@ impl Inventory {
                 json!(measure_each(roots, measure).await)
             }
             InventoryQuery::HadOtherPeer(daemon) => {
-                let (mut gone, running) = (self.pinset.holders().await?, self.roster.reachable());
+                let mut gone = self.pinset.holders().await?;
+                let running = self.roster.reachable();
                 gone.retain(|peer| !running.contains(peer));
                 json!(
                     gone.iter()
@@ -233,8 +234,8 @@ impl Inventory {
             Some(roots) => self.tracked(&roots).await?,
             None => {
                 let all = self.pinset.read(|store| {
-                    let (mut cursor, mut all) =
-                        (TrackedCursor::of(&[TrackedState::Surplus], BTreeSet::new()), Vec::new());
+                    let mut cursor = TrackedCursor::of(&[TrackedState::Surplus], BTreeSet::new());
+                    let mut all = Vec::new();
                     for _ in 0..MAX_SURPLUS / PINS_PER_CALL {
                         all.extend(cursor.next_page(store, PINS_PER_CALL)?);
                     }

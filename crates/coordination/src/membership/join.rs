@@ -105,7 +105,8 @@ impl Membership {
             }
         }
         members.retain(|member, _| *member != peer && *member != self.roster.local);
-        let (network, mut members) = (&self.network, Vec::from_iter(members));
+        let network = &self.network;
+        let mut members = Vec::from_iter(members);
         members.sort_by_key(|(member, _)| !self.roster.is_trusted(member));
         let meetings = members.into_iter().take(MAX_MET).map(|(member, addresses)| async move {
             if let Err(error) = network.connect(member, addresses).await {

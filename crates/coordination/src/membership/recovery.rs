@@ -79,9 +79,10 @@ impl Recovery {
         if origin != StoreOrigin::First || now().since(created) >= self.sync_status.config.patience {
             return Ok(true);
         }
-        let (Some(daemon), writers) = (roster.last_ping(&roster.local).ipfs_id, roster.some_writers()) else {
+        let Some(daemon) = roster.last_ping(&roster.local).ipfs_id else {
             return Ok(false);
         };
+        let writers = roster.some_writers();
         let mut has_answer = false;
         for writer in writers {
             let answer = InventoryQuery::HadOtherPeer(daemon.to_string()).put(roster, writer).await?;
@@ -135,7 +136,8 @@ impl Recovery {
 
     /// Gets the state from before `created`.
     async fn sync(&self, created: UnixMillis) -> Result<Synced, ApiError> {
-        let (Inventory { roster, pinset, .. }, sync_status) = (&*self.inventory, &self.sync_status);
+        let Inventory { roster, pinset, .. } = &*self.inventory;
+        let sync_status = &self.sync_status;
         let mut writers = sync_status.writers().await;
         writers.retain(|_, is_present| *is_present);
         if writers.is_empty() {

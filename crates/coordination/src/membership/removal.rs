@@ -42,7 +42,8 @@ impl Notice {
 
 impl Drop for Notice {
     fn drop(&mut self) {
-        let (roster, number) = (self.roster.clone(), self.number);
+        let roster = self.roster.clone();
+        let number = self.number;
         roster.removals.note(number, None);
         cluster_runtime::spawn(async move { tell(&roster, number, None).await });
     }
@@ -67,7 +68,8 @@ impl Membership {
         peer: PeerId,
         Removal { forget, force }: Removal,
     ) -> Result<(), ApiError> {
-        let (members, is_self) = (self.members.as_ref(), peer == self.roster.local);
+        let members = self.members.as_ref();
+        let is_self = peer == self.roster.local;
         match members {
             None if !forget => return Err(self.why_not_without_forget(peer).await),
             None if is_self => return Err(ApiError::ForgetSelf),
@@ -166,7 +168,8 @@ impl Membership {
         self.pin_service.take_pins_from(leaving.peer).await?;
         let risk = self.copy_from(leaving, notice).await?;
         for damaged in risk.damaged {
-            let (cid, cause) = (damaged.example.unwrap_or_default(), damaged.cause);
+            let cid = damaged.example.unwrap_or_default();
+            let cause = damaged.cause;
             tracing::error!(target: "cluster", %cid, cause, "a peer is removed whose copy of a pin was damaged");
         }
         Ok(())
@@ -177,7 +180,8 @@ impl Membership {
     /// # Errors
     /// If that is not so or not known, and does not get better. The copies that were begun go on.
     async fn copy_from(&self, leaving: Leaving, notice: &Notice) -> Result<Risk, ApiError> {
-        let (mut fewest, mut since) = (u64::MAX, Instant::now());
+        let mut fewest = u64::MAX;
+        let mut since = Instant::now();
         loop {
             notice.give().await;
             let risk = self.decommission.judge(leaving).await?;
@@ -207,7 +211,8 @@ impl Membership {
                 None => {
                     if at_risk < fewest {
                         tracing::info!(target: "cluster", peer = %leaving.peer, at_risk, copying, "copying pins before a peer is removed");
-                        (fewest, since) = (at_risk, Instant::now());
+                        fewest = at_risk;
+                        since = Instant::now();
                     }
                     if copying < at_risk || since.elapsed() >= PATIENCE {
                         let pins = risk.roots().pins(at_risk);

@@ -35,8 +35,11 @@ enum Answer {
 impl TrustWatch {
     /// Runs the job, with a round in each `interval` and after each change of the tables.
     pub async fn run(self: Arc<Self>, interval: Duration) {
-        let (trust, mut new_rows) = (&self.tables.trust, self.roster.new_rows.subscribe());
-        let (mut probes, mut acceptor, mut logged) = (Probes::default(), None, BTreeSet::new());
+        let trust = &self.tables.trust;
+        let mut new_rows = self.roster.new_rows.subscribe();
+        let mut probes = Probes::default();
+        let mut acceptor = None;
+        let mut logged = BTreeSet::new();
         loop {
             for peer in trust.beyond_configuration().into_iter().filter(|peer| logged.insert(*peer)) {
                 tracing::info!(
@@ -61,7 +64,8 @@ impl TrustWatch {
 
     /// In a restricted cluster, one writer that trusts this peer is enough: the others take its changes through that one.
     async fn check_acceptance(&self, acceptor: &mut Option<PeerId>) {
-        let (roster, trust) = (&self.roster, &self.tables.trust);
+        let roster = &self.roster;
+        let trust = &self.tables.trust;
         if roster.is_raft || !trust.is_restricted() {
             return;
         }
@@ -87,7 +91,8 @@ impl TrustWatch {
     }
 
     async fn probe_members(&self, probes: &mut Probes) {
-        let (roster, members) = (&self.roster, self.roster.running());
+        let roster = &self.roster;
+        let members = self.roster.running();
         probes.retain(&members);
         for peer in members.into_iter().filter(|peer| *peer != roster.local && roster.is_trusted(peer)) {
             if probes.is_due(&peer) && probes.note(peer, self.probe(peer).await) {
@@ -159,7 +164,8 @@ mod tests {
 
     #[test]
     fn a_member_is_probed_until_it_trusts_and_again_when_it_comes_back() {
-        let (mut probes, peer) = (Probes::default(), PeerId::random());
+        let mut probes = Probes::default();
+        let peer = PeerId::random();
         assert!(probes.is_due(&peer));
         assert!(!probes.note(peer, Answer::Unreachable) && probes.is_due(&peer));
         assert!(probes.note(peer, Answer::Refuses) && probes.is_due(&peer));

@@ -58,7 +58,8 @@ impl Membership {
     }
 
     async fn evidence_that_it_runs(&self, peer: PeerId) -> Option<String> {
-        let (roster, last_ping) = (&*self.roster, self.metrics.last_heard(&peer));
+        let roster = &*self.roster;
+        let last_ping = self.metrics.last_heard(&peer);
         // No verdict counts its copies.
         if roster.is_volunteer(&peer) {
             return None;
@@ -71,7 +72,8 @@ impl Membership {
             ));
         }
         // Its pings may come through a peer that could not be asked. They stay valid for a day if its clock is ahead.
-        let (is_renewed, began) = (|| self.metrics.last_heard(&peer) > last_ping, Instant::now());
+        let is_renewed = || self.metrics.last_heard(&peer) > last_ping;
+        let began = Instant::now();
         while probes.iter().any(|(_, has_reached)| has_reached.is_none())
             && roster.state(&peer).reachability() != Reachability::Silent
             && !is_renewed()
@@ -83,7 +85,8 @@ impl Membership {
     }
 
     async fn root_without_copy(&self, peer: PeerId) -> Result<Option<String>, ApiError> {
-        let (mut roots, rows) = (self.files.list(None).await?, self.roster.rows());
+        let mut roots = self.files.list(None).await?;
+        let rows = self.roster.rows();
         // A removed tenant's files are given up already, but ending their claims may have to wait for this removal.
         roots.retain(|root| {
             root.peer == peer
@@ -105,7 +108,8 @@ impl Membership {
 
     /// A surplus copy counts too, as on a disk that was taken over from the dead peer.
     async fn has_copy(&self, cid: Cid) -> bool {
-        let (pin, staying) = (Pin::new(cid), self.roster.staying());
+        let pin = Pin::new(cid);
+        let staying = self.roster.staying();
         let surplus_on = |peer: &PeerId| {
             InventoryQuery::Surplus(Some(vec![Root::of(&pin)])).put::<Vec<Root>>(&self.roster, *peer)
         };

@@ -39,7 +39,9 @@ impl AuditApi for AuditService {
             {
                 query.since = query.since.max(Some(row.data_since.0));
             }
-            let (limit, question, roster) = (query.limit, &PeerQuery::Audit(query), &self.roster);
+            let limit = query.limit;
+            let question = &PeerQuery::Audit(query);
+            let roster = &self.roster;
             // Trusted peers that are silent are asked too, so that the answer names them as missing.
             let mut peers = roster.peers_to_call();
             peers.extend(self.pinset.holders().await?.into_iter().filter(|_| !roster.is_follower));
@@ -50,15 +52,14 @@ impl AuditApi for AuditService {
                 (peer, question.ask::<Vec<AuditEntry>>(roster.local, &*roster.calls(peer)).await)
             };
             let asked = Vec::from_iter(peers.into_iter().map(ask));
-            let (mut answers, mut trail) =
-                (stream::iter(asked).buffered(ASKED_AT_ONCE), AuditTrail::default());
+            let mut answers = stream::iter(asked).buffered(ASKED_AT_ONCE);
+            let mut trail = AuditTrail::default();
             while let Some((peer, answer)) = answers.next().await {
                 let Ok(mut entries) = answer else {
                     trail.missing.push(peer);
                     continue;
                 };
-                // 0.3.0 knows no tenants, and answers with all entries.
-                entries.retain(|entry| tenant.as_ref().is_none_or(|tenant| *tenant == entry.tenant));
+
                 for entry in &mut entries {
                     if let Ok(owner) = entry.tenant.parse() {
                         entry.tenant = crate::ownership::tenants::label(&roster.rows(), &owner);

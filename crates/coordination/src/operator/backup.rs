@@ -56,13 +56,14 @@ impl BackupApi for BackupService {
             // Before catching up, so that what these backups have is among the changes that arrive.
             let of_writers = Box::pin(self.ancestry_of_writers()).await;
             let (lacks, lacks_of_kubo) = Box::pin(self.catch_up_for_backup()).await?;
-            let (local, others) =
-                (self.roster.local, Vec::from_iter(self.sync_status.writers().await.into_keys()));
+            let local = self.roster.local;
+            let others = Vec::from_iter(self.sync_status.writers().await.into_keys());
             let (own, cluster_keys) =
                 keys.cluster_secret.then(|| self.cluster_keys(&others)).transpose()?.unzip();
             recipients.extend(own.into_iter().flatten());
             let snapshot = self.pinset.read(move |store| {
-                let (taken, view) = (now(), store.long_snapshot()?);
+                let taken = now();
+                let view = store.long_snapshot()?;
                 let mut manifest = Manifest::new(local, &others, taken, Contents::count(&*view)?, lacks);
                 manifest.ancestry = Ancestry::read(&*view)?;
                 Ok((manifest, view))

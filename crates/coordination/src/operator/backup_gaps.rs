@@ -60,7 +60,8 @@ impl BackupService {
             unsynced.get_or_insert_with(|| "a writer has not sent its records of sharded roots".to_owned());
         }
         self.drop_claimed(&mut states, began).await?;
-        let (mut orphans, known) = (self.pinset.view(claims::read::owners).await?, self.roster.rows());
+        let mut orphans = self.pinset.view(claims::read::owners).await?;
+        let known = self.roster.rows();
         orphans.retain(|owner| !owner.is_operator() && !known.has::<Tenants>(owner));
         let gaps = Gaps { states, behind, unsynced, has_orphans: !orphans.is_empty() };
         let of_kubo = self.describe(&gaps, &[StateKind::KuboMfs, StateKind::KuboKeys]).len();
@@ -69,7 +70,9 @@ impl BackupService {
 
     /// Returns what this peer has outside its store.
     pub(super) async fn local_gaps(&self) -> Result<Vec<String>, ApiError> {
-        let (began, local, mut gaps) = (now(), self.roster.local, Gaps::default());
+        let began = now();
+        let local = self.roster.local;
+        let mut gaps = Gaps::default();
         gaps.states.answered.extend(LocalState::ask(&self.roster, local).await?.map(|state| (local, state)));
         self.drop_claimed(&mut gaps.states, began).await?;
         gaps.behind = self.recovery.has_lost_state().then(|| gaps.states.lost_state(&self.roster)).flatten();
@@ -117,9 +120,7 @@ impl BackupService {
                             let whose = root.tenant().map_or_else(|| "the operator".to_owned(), |owner| owner.to_string());
                             format!("the root {} of the file system (MFS) of {whose} on {peer}, which has no claim yet", root.cid)
                         }));
-                        if state.has_unlisted_content {
-                            lacks.push(format!("any new files (MFS) on {peer}, whose release does not list them"));
-                        }
+
                     }
                 }
                 StateKind::GuardedTables => {

@@ -5,14 +5,14 @@ use crate::{
     PlaceOn, SpotChecker, follower_config, followers::add_root_coverage, pinset_reader::PinsetReader,
 };
 use cluster_core::{
-    capability::Capability,
     pinset::counters::{Counter, Counters},
     ports::{
         FollowerApi, InvitationApi, Network, SecretApi,
         cluster_api::{Answer, ApiError},
         follower_api::{FollowerHealth, FollowersReport, Opened},
-        secret_api::SecretStatus,
+        secret_api::{RotateOptions, SecretStatus},
     },
+    release::Release,
     tables::Collaborative,
 };
 use std::sync::Arc;
@@ -36,7 +36,7 @@ impl FollowerApi for FollowerService {
                         .to_owned();
                 return Err(ApiError::Impossible { what: "open the cluster", cause });
             }
-            tables.require(Capability::Volunteers).await?;
+            roster.require(Release::PREVIOUS).await?;
             let mut invited = self.opening.invite(true, force).await?;
             let writers = invitations.writers().await?;
             if roster.place_on == PlaceOn::Untrusted {
@@ -94,7 +94,7 @@ impl FollowerApi for FollowerService {
                 return Err(ApiError::Impossible { what: "close the cluster", cause });
             }
             // In this order, no volunteer is connected once its copies could count.
-            let mut status = secrets.rotate(false).await?;
+            let mut status = secrets.rotate(RotateOptions::default()).await?;
             tables.clear::<Collaborative>(()).await?;
             status.notes.push("The volunteers keep what they have fetched. Trust stays restricted, so new peers need `peers invite`.".to_owned());
             Ok(status)

@@ -4,12 +4,12 @@ use super::{invitations::InvitationService, secrets::SecretService};
 use crate::{PeerQuery, PeerSettings, Tables, roster::Roster};
 use cluster_core::{
     PeerId,
-    capability::Capability,
     ports::{
         InvitationApi,
         cluster_api::{Answer, ApiError},
         membership_api::Invited,
     },
+    release::Release,
     tables::{OnlyListedTrusted, Restriction, Rows, Trusted, Voucher, Write},
     trust::Trust,
 };
@@ -56,7 +56,7 @@ impl Opening {
         let mut notes = Vec::new();
         if is_private {
             notes.extend(self.check_go_peers(&writers, force)?);
-            self.tables.require(Capability::Rotation).await?;
+            self.roster.require(Release::PREVIOUS).await?;
         }
         if !is_restricted {
             notes.extend(self.restrict(&writers, force).await?);
@@ -75,7 +75,7 @@ impl Opening {
     /// Returns a warning if peers that cannot fetch a new secret are to be passed over.
     fn check_go_peers(&self, writers: &BTreeSet<PeerId>, force: bool) -> Result<Option<String>, ApiError> {
         let mut peers = Vec::from_iter(writers.union(&self.roster.known_followers()).copied());
-        peers.retain(|peer| *peer != self.roster.local && self.roster.runs_earlier_release(peer));
+        peers.retain(|peer| *peer != self.roster.local && self.roster.pings_like_go(peer));
         let problem = format!(
             "followers get a new cluster secret, which these Go peers cannot fetch: {}. They stay in the cluster with the old one, \
              where followers cannot reach them. One that is trusted now stays so, even if it only follows",
@@ -100,7 +100,7 @@ impl Opening {
         let roster = &self.roster;
         let trust = &self.tables.trust;
         let running = roster.running();
-        let has_tables = |peer: &PeerId| *peer == roster.local || !roster.runs_earlier_release(peer);
+        let has_tables = |peer: &PeerId| *peer == roster.local || !roster.pings_like_go(peer);
         let ours = Vec::from_iter(writers.iter().copied().filter(has_tables));
         let mut notes = Vec::new();
 

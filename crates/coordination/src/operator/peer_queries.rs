@@ -73,6 +73,10 @@ impl QueryHandler {
                 let peers = BTreeSet::from_iter(writers.chain(self.roster.own_members()));
                 serde_json::to_vec(&Vec::from_iter(peers.iter().map(|peer| self.roster.route_to(peer))))
             }
+            PeerQuery::Farewell { process } => {
+                self.sync_status.on_farewell(from, process);
+                serde_json::to_vec(&())
+            }
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),
             // Followers see every removal anyway.
             PeerQuery::Lineages(mut cids) => {
@@ -161,6 +165,11 @@ impl QueryHandler {
             removed: self.tables.trust.forgotten().iter().map(ToString::to_string).collect(),
             last_relays: self.roster.last_relays(),
             is_in_touch: self.tables.trust.is_in_touch(),
+            missed_writers: self.sync_status.missed_writers().iter().map(ToString::to_string).collect(),
+            too_old_writers: self
+                .roster
+                .describe_writers_older_than(cluster_core::release::Release::PREVIOUS),
+            stopped_writers: self.sync_status.stopped_writers().iter().map(ToString::to_string).collect(),
             has_unsaved_trust: !self.tables.trust.is_saved(),
             time: now().0,
             followers: self.roster.running().iter().filter(|peer| !self.roster.is_writer(peer)).count(),

@@ -51,8 +51,9 @@ impl RemoteTokens {
     }
 
     async fn ask(self: Arc<Self>, hash: Hash) {
-        let (turn, roster, query) =
-            (timeout(ANSWER_LIMIT, self.turns.acquire()).await, &self.roster, PeerQuery::Token(hash));
+        let turn = timeout(ANSWER_LIMIT, self.turns.acquire()).await;
+        let roster = &self.roster;
+        let query = PeerQuery::Token(hash);
         if turn.is_err() || self.is_fresh(&hash) {
             return;
         }

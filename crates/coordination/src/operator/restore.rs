@@ -70,7 +70,8 @@ impl RestoreApi for RestoreService {
                 keys.iter().map(find).collect::<Result<Vec<_>, _>>()
             });
             let pins = pins.await?;
-            let (roster, roots) = (&self.roster, Vec::from_iter(pins.iter().map(Root::of)));
+            let roster = &self.roster;
+            let roots = Vec::from_iter(pins.iter().map(Root::of));
             let ask = async |peer| {
                 (peer, InventoryQuery::Presence(roots.clone()).put::<Vec<Presence>>(roster, peer).await)
             };

@@ -4,17 +4,17 @@
 mod notes;
 
 use super::invitations::{InvitationService, newest_secret};
-use crate::{PeerQuery, Tables, job_failures::JobFailures, roster::Roster};
+use crate::{PeerQuery, SyncStatus, Tables, job_failures::JobFailures, roster::Roster};
 use cluster_core::{
     ClusterSecret, PeerId,
-    capability::Capability,
     keyring::{Keyring, Rotation},
     ports::{
         ConsistencyApi, SecretApi,
         cluster_api::{Answer, ApiError},
         rpc::CallError,
-        secret_api::{RecipientState, SecretStatus},
+        secret_api::{RecipientState, RotateOptions, SecretStatus},
     },
+    release::Release,
     secret::{Fingerprint, SecretKind},
     tables::{Invitations, Rows, SecretRotation, Write},
 };
@@ -38,12 +38,14 @@ pub struct SecretService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) invitations: Arc<InvitationService>,
+    pub(crate) sync_status: Arc<SyncStatus>,
 }
 
 impl SecretService {
     /// Runs the job.
     pub async fn run(self: Arc<Self>) {
-        let (mut new_rows, failures) = (self.roster.new_rows.subscribe(), JobFailures::default());
+        let mut new_rows = self.roster.new_rows.subscribe();
+        let failures = JobFailures::default();
         loop {
             let reconciled = round(Box::pin(self.reconcile())).await;
             let is_done = reconciled.is_ok()
@@ -88,7 +90,8 @@ impl SecretService {
     }
 
     async fn fetch(&self, secret: Fingerprint) -> Result<(), ApiError> {
-        let (roster, query) = (&self.roster, PeerQuery::Secret(secret));
+        let roster = &self.roster;
+        let query = PeerQuery::Secret(secret);
         let mut writers = roster.reachable();
         writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && !roster.is_go_peer(peer));
         writers.sort_by_cached_key(|_| cluster_runtime::random());
@@ -148,7 +151,7 @@ impl SecretService {
 
     async fn state_of(&self, peer: PeerId, secret: Fingerprint) -> RecipientState {
         let roster = &self.roster;
-        if roster.is_foreign(&peer) || roster.has(&peer, Capability::Rotation) == Some(false) {
+        if roster.is_foreign(&peer) {
             let is_configured = self.tables.network.uses_current_secret(&peer);
             return if is_configured { RecipientState::Installed } else { RecipientState::Manual };
         }
@@ -166,13 +169,49 @@ impl SecretService {
     async fn prepare(&self, what: &'static str) -> Result<&Arc<Keyring>, ApiError> {
         let keyring = self.keyring(what)?;
         self.roster.may_write().await?;
-        self.tables.require(Capability::Rotation).await?;
+        self.roster.require(Release::PREVIOUS).await?;
         match self.roster.is_raft {
             true => self.tables.pinset.read_barrier().await?,
             false => self.tables.compare().await,
         }
         self.tables.reload().await?;
         self.reconcile().await.map(|()| keyring)
+    }
+
+    /// Like [`Self::replace`], but fails if a silent writer may go on trusting the old secret.
+    async fn replace_everywhere(
+        &self,
+        what: &'static str,
+        recipients: BTreeSet<PeerId>,
+    ) -> Result<SecretStatus, ApiError> {
+        let roster = &self.roster;
+        let exposure = self.sync_status.exposure_to_old_secret().await;
+        if !exposure.silent.is_empty() {
+            let cause = format!(
+                "a silent writer that still runs would go on trusting the old secret. Not known to be off: {}. Reconnect each, \
+                 or make sure that it is off and add --force",
+                roster.names_of(&exposure.silent)
+            );
+            return Err(ApiError::Impossible { what, cause });
+        }
+        let status = self.replace(what, SecretKind::Private, recipients, false).await?;
+
+        let silent = status
+            .recipients
+            .iter()
+            .filter(|(.., state)| *state == RecipientState::Silent)
+            .map(|(peer, ..)| *peer);
+        let is_exposed = |peer: &PeerId| roster.is_writer(peer) && !exposure.harmless.contains(peer);
+        let lost = Vec::from_iter(silent.filter(is_exposed));
+        if lost.is_empty() {
+            return Ok(status);
+        }
+        let cause = format!(
+            "it has begun, but a writer has gone silent meanwhile, and may still trust the old secret: {}. Reconnect or stop it. \
+             The rotation goes on by itself: see `secret status`",
+            roster.names_of(&lost)
+        );
+        Err(ApiError::Impossible { what: "finish the rotation", cause })
     }
 
     /// Rotates to a new secret, and waits for the running `recipients`.
@@ -228,7 +267,8 @@ impl SecretService {
 impl SecretApi for SecretService {
     fn status(&self) -> Answer<'_, SecretStatus> {
         Box::pin(async move {
-            let (roster, keyring) = (&self.roster, self.keyring("describe the secret")?);
+            let roster = &self.roster;
+            let keyring = self.keyring("describe the secret")?;
             let rotation = keyring.rotation();
             let fingerprint =
                 rotation.as_ref().map_or_else(|| keyring.current().fingerprint(), |rotation| rotation.secret);
@@ -253,8 +293,9 @@ impl SecretApi for SecretService {
         })
     }
 
-    fn rotate(&self, with_followers: bool) -> Answer<'_, SecretStatus> {
+    fn rotate(&self, options: RotateOptions) -> Answer<'_, SecretStatus> {
         const WHAT: &str = "rotate the secret";
+        let RotateOptions { with_followers, force } = options;
         Box::pin(async move {
             let refuse = |cause: &str| Err(ApiError::Impossible { what: WHAT, cause: cause.to_owned() });
             let keyring = self.prepare(WHAT).await?;
@@ -269,10 +310,16 @@ impl SecretApi for SecretService {
                     "--followers would admit the peers that the last rotation has excluded: run `secret retire` first",
                 );
             }
+
             let recipients = self.recipients().await?;
             let left_out = self.roster.known_followers().difference(&recipients).count();
             let kind = if with_followers { SecretKind::Public } else { SecretKind::Private };
-            let mut status = self.replace(WHAT, kind, recipients, with_followers).await?;
+            // A member of Raft admits nobody without the majority.
+            let secret_grants_trust = !self.roster.is_raft && !self.tables.trust.is_restricted();
+            let mut status = match secret_grants_trust && !force {
+                true => Box::pin(self.replace_everywhere(WHAT, recipients)).await?,
+                false => self.replace(WHAT, kind, recipients, with_followers).await?,
+            };
             status.notes.extend(notes::of_rotation(
                 &self.roster,
                 &self.tables.trust,

@@ -3,7 +3,6 @@
 use crate::{Tables, roster::Roster};
 use cluster_core::{
     PeerId,
-    capability::Capability,
     cluster_settings::{ClusterSettings, SettingsEdit},
     ports::{
         SettingsApi,
@@ -27,7 +26,8 @@ impl SettingsService {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let (roster, shared) = (&self.roster, *self.roster.settings.borrow());
+        let roster = &self.roster;
+        let shared = *self.roster.settings.borrow();
         if shared == ClusterSettings::default() {
             return Vec::new();
         }
@@ -35,8 +35,8 @@ impl SettingsService {
         let mut writers = BTreeSet::from_iter([roster.running(), roster.members(), silent.clone()].concat());
         writers.retain(|peer| roster.is_writer(peer));
         let warning = |peer: &PeerId| {
-            let cause = if roster.is_foreign(peer) || roster.has(peer, Capability::Settings) == Some(false) {
-                "cannot follow, because it runs Go IPFS Cluster or a release before 0.6.0: change its configuration, and restart it"
+            let cause = if roster.is_foreign(peer) {
+                "cannot follow, because it runs Go IPFS Cluster: change its configuration, and restart it"
             } else if silent.contains(peer) || !roster.state(peer).is_running() {
                 "does not respond: it follows when it is back"
             } else {
@@ -58,8 +58,8 @@ impl SettingsService {
 
 impl SettingsApi for SettingsService {
     fn get(&self) -> SettingsReport {
-        let (shared, (replication, grace_period)) =
-            (*self.roster.settings.borrow(), self.roster.own_settings);
+        let shared = *self.roster.settings.borrow();
+        let (replication, grace_period) = self.roster.own_settings;
         let own = ClusterSettings { replication: Some(replication), grace_period: Some(grace_period) };
         SettingsReport { shared, own, warnings: self.warnings() }
     }

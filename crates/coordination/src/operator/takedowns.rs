@@ -3,12 +3,10 @@
 use crate::{PinService, Tables, roster::Roster};
 use cluster_core::{
     access::Caller,
-    capability::Capability,
     ports::{
         TakedownApi,
         cluster_api::{Answer, ApiError},
         content::LongCid,
-        repair_api::Problem,
     },
     tables::{Denied, DenyReasons, Rows, Write},
     takedown::{Takedown, Takedowns, double_hash},
@@ -21,22 +19,6 @@ const FOLLOWERS_MAY_KEEP: &str =
     "followers get it no more, but nothing can force those that have a copy to drop it";
 
 const CONFIRM_LIMIT: Duration = Duration::from_secs(3);
-
-/// Names the writers whose release knows no takedowns. They were off when one was made.
-pub(crate) fn not_obeyed(roster: &Roster) -> impl Iterator<Item = Problem> {
-    let is_old = |peer: &_| {
-        roster.is_writer(peer)
-            && roster.has(peer, Capability::Takedowns) == Some(false)
-            && !roster.takedowns.hashes().is_empty()
-    };
-    let problem = |peer| {
-        Problem::general(format!(
-            "{} runs an older release, and still serves what was taken down",
-            roster.name_of(&peer)
-        ))
-    };
-    roster.running().into_iter().filter(is_old).map(problem)
-}
 
 pub(crate) struct TakedownService {
     pub(crate) roster: Arc<Roster>,
@@ -53,7 +35,8 @@ impl TakedownApi for TakedownService {
                     cause: "it is empty, and part of much other content".to_owned(),
                 });
             }
-            let (key, name) = (double_hash(&cid), by.name.as_deref().unwrap_or_default().to_owned());
+            let key = double_hash(&cid);
+            let name = by.name.as_deref().unwrap_or_default().to_owned();
             let row =
                 reason.clone().map(|reason| Takedown { cid: cid.to_string(), reason, by: name, time: now() });
             let writes = |known: &Rows| match &row {
@@ -85,7 +68,8 @@ impl TakedownApi for TakedownService {
 
 impl TakedownService {
     async fn who_may_still_serve(&self) -> Vec<String> {
-        let (roster, running) = (&self.roster, self.roster.running());
+        let roster = &self.roster;
+        let running = self.roster.running();
         // A peer that has just been cut off still counts as heard, so each must confirm.
         let asked = roster
             .known_writers([])
@@ -99,16 +83,13 @@ impl TakedownService {
             futures_util::future::join_all(asked.map(unconfirmed)).await.into_iter().flatten(),
         );
         let warning = |peer| {
-            let (ping, name) = (roster.last_ping(&peer), roster.name_of(&peer));
+            let ping = roster.last_ping(&peer);
+            let name = roster.name_of(&peer);
             Some(match ping.report {
                 _ if !running.contains(&peer) || silent.contains(&peer) => {
-                    format!(
-                        "{name} does not respond, and stops serving it only once it is back in touch, with release 0.5.0 or later"
-                    )
+                    format!("{name} does not respond, and stops serving it only once it is back in touch")
                 }
-                None => format!(
-                    "{name} is a Go peer or runs an old release: add the CID to a denylist of its Kubo"
-                ),
+                None => format!("{name} is a Go peer: add the CID to a denylist of its Kubo"),
                 Some(report) if report.public_node || ping.has_node(&peer) => return None,
                 Some(_) => format!(
                     "the Kubo of {name} still serves it, unless its folder denylists links to that peer's file takedowns.deny (Kubo 0.24 or later)"

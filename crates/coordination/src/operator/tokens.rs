@@ -8,7 +8,6 @@ use crate::{PeerQuery, SyncStatus, Tables};
 use cluster_core::{
     PeerId, UnixMillis,
     access::{self, Caller, Grant, Rights, TOKEN_PREFIX},
-    capability::Capability,
     claims::Owner,
     ports::{
         BoxFuture, TokenApi,
@@ -26,9 +25,6 @@ use zeroize::Zeroizing;
 
 /// Letters and digits after the prefix: 238 bits.
 const LENGTH: usize = 40;
-
-/// A peer of 0.3.0 gets all rows in one message, so their number is limited while there is one.
-const MAX_BESIDE_0_3: usize = 1000;
 
 /// All tokens are in the memory of every peer, and a tenant can make its own.
 const MAX_OF_TENANT: usize = 100;
@@ -114,7 +110,8 @@ impl TokenApi for TokenService {
             let mut token = Zeroizing::new(TOKEN_PREFIX.to_owned());
             Alphanumeric.append_string(&mut rand::rng(), &mut token, LENGTH);
             let expires = lifetime.map(|lifetime| now().plus(lifetime));
-            let (key, TokenName { tenant, name }) = (row_key(&name), name);
+            let key = row_key(&name);
+            let TokenName { tenant, name } = name;
             let grant = Grant {
                 hash: access::hash(token.as_bytes()),
                 scopes,
@@ -122,10 +119,6 @@ impl TokenApi for TokenService {
                 expires,
                 tenant,
                 publishes,
-            };
-            let roster = &self.tables.roster;
-            let runs_0_3 = |peer: &PeerId| {
-                roster.is_writer(peer) && roster.has(peer, Capability::TableSync) == Some(false)
             };
             let write = |known: &Rows| {
                 let impossible = |cause| Err(ApiError::Impossible { what: "create the token", cause });
@@ -141,13 +134,6 @@ impl TokenApi for TokenService {
                 }
                 if known.has::<Tokens>(&key) {
                     impossible(format!("there is one named {name:?}; revoke it, or choose another name"))
-                } else if let Some(peer) = roster.members().into_iter().find(runs_0_3)
-                    && known.keys::<Tokens>().count() >= MAX_BESIDE_0_3
-                {
-                    impossible(format!(
-                        "{} runs 0.3.0, which takes only {MAX_BESIDE_0_3} tokens; upgrade it",
-                        roster.name_of(&peer)
-                    ))
                 } else {
                     Ok(vec![Write::put::<Tokens>(&key, &grant)])
                 }
@@ -158,7 +144,8 @@ impl TokenApi for TokenService {
 
     fn list(&self, tenant: Option<Owner>) -> BoxFuture<'_, Vec<KnownToken>> {
         Box::pin(async move {
-            let (roster, rows) = (&self.tables.roster, self.tables.roster.rows());
+            let roster = &self.tables.roster;
+            let rows = self.tables.roster.rows();
             let ask = async |peer| {
                 timeout(USES_LIMIT, PeerQuery::TokenUses.ask::<Times>(roster.local, &*roster.calls(peer)))
                     .await

@@ -21,13 +21,11 @@ pub(crate) use uploads::{Kept, UploadedRoot};
 use crate::{PinService, Tables, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus};
 use cluster_core::{
     PeerId, Pin, PinKey,
-    capability::Capability,
-    claims::{Action, Admission, Claim, ClaimChange, ClaimId, Owner, Rules, read},
+    claims::{Action, Admission, Claim, ClaimChange, ClaimId, Owner, Rules},
     ports::{
         IpfsConnector,
         cluster_api::ApiError,
         consensus::{Etag, Operation, OperationKind, Precondition, SubmitError},
-        datastore::Tree,
     },
 };
 use std::sync::Arc;
@@ -64,8 +62,9 @@ impl ClaimService {
         admission: Admission,
         precondition: Precondition,
     ) -> Result<Pin, ApiError> {
-        claim.pin.created = claim.pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
-        let (key, request) = (claim.pin.key(), Some(claim.request));
+        claim.pin.created = claim.pin.created.or_else(|| self.pin_service.arrivals.next());
+        let key = claim.pin.key();
+        let request = Some(claim.request);
         self.apply(key, Action::Put { claim: claim.into(), request, admission }, precondition).await
     }
 
@@ -96,7 +95,7 @@ impl ClaimService {
         }
         let mut is_fetched = false;
         if let OperationKind::Claim(change) = &mut operation.kind {
-            change.rules = self.rules().await?;
+            change.rules = self.rules();
             if self.roster.is_raft && matches!(change.action, Action::Put { .. }) {
                 Box::pin(self.record_creation(change.key.clone())).await?;
             }
@@ -110,11 +109,11 @@ impl ClaimService {
     }
 
     /// A pin from Go or from an import has only its timestamp, which a claim replaces. With Raft, the writer cannot keep that
-    /// time by itself, because a member of an earlier release would store other bytes. So a repair records it first.
+    /// time by itself, because the members must derive the same bytes from entries that are in the log already. So a repair records it first.
     async fn record_creation(&self, key: PinKey) -> Result<(), ApiError> {
         let Some((pin, etag)) = self.pinset.pin_of(key).await? else { return Ok(()) };
         let created = pin.inherited_creation();
-        if created == pin.created || self.roster.outdated_member().is_some() {
+        if created == pin.created {
             return Ok(());
         }
         // If the repair is refused, the pin has changed or expired meanwhile, and the claim decides by itself.
@@ -132,16 +131,8 @@ impl ClaimService {
     }
 
     /// Returns the newest rules that all members of Raft know.
-    async fn rules(&self) -> Result<Rules, ApiError> {
-        if self.roster.all_know_claims_v3() {
-            return Ok(Rules::V3);
-        }
-        let members = self.roster.members().into_iter();
-        let known = Vec::from_iter(members.map(|peer| self.roster.has(&peer, Capability::ClaimsV2)));
-        let were_used =
-            || self.pinset.read(|store| Ok(store.snapshot()?.get(Tree::Meta, read::USES_V2)?.is_some()));
-        let all_know = !known.contains(&Some(false)) && (!known.contains(&None) || were_used().await?);
-        Ok(if all_know { Rules::V2 } else { Rules::V1 })
+    fn rules(&self) -> Rules {
+        if self.roster.may_log_current_entries() { Rules::V3 } else { Rules::V2 }
     }
 }
 

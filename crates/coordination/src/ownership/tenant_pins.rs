@@ -250,9 +250,12 @@ impl TenantPins {
     pub(crate) async fn events(self, events: Vec<Event>) -> Result<Vec<Event>, ApiError> {
         // It may have been suspended since the stream began.
         self.status.roster.tenant(&self.owner)?;
-        let (owner, number, since) = (self.owner.clone(), self.owner.number(), self.tenant.data_since);
+        let owner = self.owner.clone();
+        let number = self.owner.number();
+        let since = self.tenant.data_since;
         let own = read_store(&self.pinset.store, move |store| {
-            let (view, mut own) = (store.snapshot()?, Vec::<Event>::new());
+            let view = store.snapshot()?;
+            let mut own = Vec::<Event>::new();
             for event in events {
                 let is_own = match event.change.kind {
                     ChangeKind::Claim { owner, .. } => owner == number && event.time >= since,

@@ -36,7 +36,8 @@ pub(super) struct TenantView {
 impl TenantView {
     /// The routes refuse what is the operator's. Leaving its ports out guards against a route that forgets to.
     pub(super) fn of(self, whole: &ClusterApi) -> ClusterApi {
-        let (view, all) = (Arc::new(self), &whole.optional);
+        let view = Arc::new(self);
+        let all = &whole.optional;
         ClusterApi {
             consistency: whole.consistency.clone(),
             peers: whole.peers.clone(),
@@ -224,8 +225,9 @@ impl ClaimApi for TenantView {
 
     fn claim(&self, mut pin: Pin, old: Option<Claim>, by: Caller) -> Answer<'_, Claim> {
         Box::pin(async move {
-            let (claims, request, replaces) =
-                (&self.claims, cluster_runtime::random().max(1), pin.options.pin_update.take());
+            let claims = &self.claims;
+            let request = cluster_runtime::random().max(1);
+            let replaces = pin.options.pin_update.take();
             pin.options.replication = claims.factors(&self.own.owner, pin.options.replication);
             let new = PinRequest {
                 pin,

@@ -14,13 +14,13 @@ use crate::{
 use cluster_core::{
     Pin, PinKey,
     access::{Caller, Scopes},
-    capability::Capability,
     claims::{Action, Owner, TenantName, read, usage},
     ports::{
         BoxFuture, BoxStream, ClusterApi, TenantApi,
         cluster_api::ApiError,
         tenant_api::{Account, Edit, UsedOnDay},
     },
+    release::Release,
     tables::{Rows, Tenants, Write},
     tenant::{Day, Tenant},
 };
@@ -51,7 +51,8 @@ fn existing(rows: &Rows, owner: &Owner) -> Result<Tenant, ApiError> {
 
 /// Two peers that are apart can give one name to two tenants. It then stands for the older one.
 fn resolve(rows: &Rows, name: &TenantName) -> Option<(Owner, Tenant)> {
-    let (numbered, plain) = (format!("{name}@@"), name.with_number(0));
+    let numbered = format!("{name}@@");
+    let plain = name.with_number(0);
     let all = rows
         .starting_with::<Tenants>(&numbered)
         .chain(rows.get::<Tenants>(&plain).map(|tenant| (plain, tenant)));
@@ -74,10 +75,12 @@ pub(crate) fn label(rows: &Rows, owner: &Owner) -> String {
 
 impl TenantService {
     async fn accounts_of(&self, tenants: Vec<(Owner, Tenant)>) -> Result<Vec<Account>, ApiError> {
-        let (rows, peers) = (self.roster.rows(), self.roster.own_members().len());
+        let rows = self.roster.rows();
+        let peers = self.roster.own_members().len();
         let accounts = self.pinset.view(move |view| {
             let account = |(owner, tenant)| {
-                let (usage, name) = (usage::now(view, &owner, peers)?, label(&rows, &owner));
+                let usage = usage::now(view, &owner, peers)?;
+                let name = label(&rows, &owner);
                 Ok(Account { owner, name, tenant, usage })
             };
             tenants.into_iter().map(account).collect()
@@ -97,7 +100,8 @@ impl TenantApi for TenantService {
         if let Some(limit) = tenant.max_requests.filter(|limit| !self.limits.take(owner, *limit, counts)) {
             return Err(ApiError::TooManyRequests { limit });
         }
-        let (pinset, status) = (self.pinset.clone(), self.claims.status.clone());
+        let pinset = self.pinset.clone();
+        let status = self.claims.status.clone();
         let own =
             TenantPins { owner: owner.clone(), tenant, pinset, status, sharding: self.sharding.clone() };
         Ok(TenantView { claims: self.claims.clone(), own }.of(whole))
@@ -137,10 +141,7 @@ impl TenantApi for TenantService {
 
     fn create(&self, name: TenantName, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
-            // A peer of 0.4.0 finds a tenant by its name only if that is its ID.
-            let is_mixed = self.tables.require(Capability::ClaimsV2).await.is_err();
-            let mut owner =
-                name.as_id().unwrap_or_else(|| name.with_number(cluster_runtime::random().max(1)));
+            let owner = name.as_id().unwrap_or_else(|| name.with_number(cluster_runtime::random().max(1)));
             let write = |known: &Rows| {
                 let impossible = |cause| Err(ApiError::Impossible { what: "create the tenant", cause });
                 match resolve(known, &owner.name()) {
@@ -156,7 +157,6 @@ impl TenantApi for TenantService {
                                 .to_owned(),
                         );
                     }
-                    None if is_mixed && name.as_id().is_none() => owner = name.with_number(0),
                     _ => {}
                 }
                 let mut tenant = Tenant {
@@ -174,7 +174,7 @@ impl TenantApi for TenantService {
 
     fn edit(&self, owner: Owner, edit: Edit) -> BoxFuture<'_, Result<Account, ApiError>> {
         Box::pin(async move {
-            let may_rank = self.tables.require(Capability::TenantMerge).await.is_ok();
+            let may_rank = self.roster.require(Release::V0_7).await.is_ok();
             let write = |known: &Rows| {
                 let before = existing(known, &owner)?;
                 let mut tenant = before.clone();
@@ -221,17 +221,20 @@ impl TenantApi for TenantService {
         first: Day,
         last: Day,
     ) -> BoxStream<'static, Result<Vec<UsedOnDay>, ApiError>> {
-        let (rows, store, peers) =
-            (self.roster.rows(), self.pinset.store.clone(), self.roster.own_members().len());
+        let rows = self.roster.rows();
+        let store = self.pinset.store.clone();
+        let peers = self.roster.own_members().len();
         let mut tenants = by_name(&rows);
         tenants.retain(|(owner, _)| only.as_ref().is_none_or(|only| only == owner));
         if let Some(owner) = only.filter(|_| tenants.is_empty()) {
             return Box::pin(futures_util::stream::iter([Err(no_such_tenant(owner))]));
         }
-        let (mut tenants, today) = (tenants.into_iter(), Day::of(now()));
+        let mut tenants = tenants.into_iter();
+        let today = Day::of(now());
         pages::stream(move || {
             let Some((name, tenant)) = tenants.next() else { return Ok(None) };
-            let (view, last) = (store.snapshot()?, last.min(tenant.removed.map_or(today, Day::of)));
+            let view = store.snapshot()?;
+            let last = last.min(tenant.removed.map_or(today, Day::of));
             let current = usage::now(&*view, &name, peers)?;
             let days = usage::by_day(&*view, &name, first.max(Day::of(tenant.created)), last)?.into_iter();
             let name = label(&rows, &name);

@@ -12,7 +12,6 @@ use cluster_core::{
         ipfs_connector::{IpfsError, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use cluster_unixfs::cid_format::lengthen;
 use futures_util::{
@@ -88,10 +87,6 @@ impl PeerCalls for Peer {
         })
     }
 
-    fn exchange_facts(&self, from: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
-        Box::pin(async move { self.tables.answer_0_3(&from, facts).await.map_err(call_failed) })
-    }
-
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {
         Box::pin(async move {
             match self.local_status.recover(&key).await.map_err(call_failed)? {
@@ -126,12 +121,14 @@ impl PeerCalls for Peer {
 
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            let (informers, _arriving) = (self.informers.clone(), self.health.inventory.work.uploads.clone());
+            let informers = self.informers.clone();
+            let _arriving = self.health.inventory.work.uploads.clone();
             if informers.budget.offered() == Some(0) {
                 return Err(call_failed(IpfsError::OverFollowerLimit));
             }
-            let (mut lease, mut bytes, (abort, registration)) =
-                (informers.budget.lease(), 0, AbortHandle::new_pair());
+            let mut lease = informers.budget.lease();
+            let mut bytes = 0;
+            let (abort, registration) = AbortHandle::new_pair();
             let messages = messages.inspect(move |message| {
                 informers.on_stored(message.size() as u64);
                 bytes += message.size() as u64;

@@ -60,7 +60,8 @@ impl AuditLog {
         if by.acts_for.is_some() {
             detail += &format!(", {BY_OPERATOR}");
         }
-        let (cid, name) = (pin.cid.to_string(), cut(&pin.options.name));
+        let cid = pin.cid.to_string();
+        let name = cut(&pin.options.name);
         self.pins.append_soon(&AuditEntry { cid, name, detail, ..entry(by, action) });
         // A new pin is a record of itself, and a second sync would slow each one.
         if action == "unpin" {

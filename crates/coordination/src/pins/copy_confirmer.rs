@@ -64,7 +64,7 @@ impl CopyConfirmer {
                 answer => return answer,
             }
         }
-        // Go peers and older releases say `pinned` only of pins that are allocated to them, and ask their daemon about a
+        // Go peers say `pinned` only of pins that are allocated to them, and ask their daemon about a
         // single pin. If the daemon is down, an older release answers from its store, but cannot name the daemon.
         let daemon =
             self.roster.calls(peer).id().await?.ipfs.map_err(|message| CallError::Failed { message })?.id;

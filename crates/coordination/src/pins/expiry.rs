@@ -80,7 +80,8 @@ impl Expiry {
         waits_since: &mut Option<Instant>,
         began: &mut Instant,
     ) -> Result<(), ApiError> {
-        let (waited, mut has_asked) = (waits_since.take(), false);
+        let waited = waits_since.take();
+        let mut has_asked = false;
         // Index keys start with the expiry time in seconds: everything before the current second has expired.
         let now = self.sync_status.roster.expiry_time();
         let to = now.seconds().0.to_be_bytes().to_vec();

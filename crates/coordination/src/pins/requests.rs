@@ -48,10 +48,10 @@ impl PinApi for PinRequests {
     fn unpin_own(&self, key: PinKey, precondition: Precondition, by: Caller) -> Answer<'_, Pin> {
         Box::pin(async move {
             match self.unpin(key.clone(), precondition, None, by.clone()).await {
-                Err(refusal @ ApiError::Submit(SubmitError::Rejected(Rejection::Claimed(_))))
+                Err(ApiError::Submit(SubmitError::Rejected(Rejection::Claimed(_))))
                     if by.tenant.is_none() =>
                 {
-                    self.claims.end_operators_pin(key, &by).await?.ok_or(refusal)
+                    self.claims.end_operators_pin(key, &by).await
                 }
                 outcome => outcome,
             }

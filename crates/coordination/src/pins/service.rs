@@ -50,11 +50,9 @@ pub struct PinService {
 impl PinService {
     /// Stores the allocations that this peer has chosen for `pin`, unless the pin has changed since it was read with `etag`.
     pub(crate) async fn repair(&self, pin: Pin, etag: Etag) -> Result<(), ApiError> {
-        // Members that know claims know repairs too. As a plain pin, this would make the operator an owner.
-        let is_repair = pin.is_claimed || self.roster.outdated_member().is_none();
         let operation = Operation::new(OperationKind::Pin(Box::new(pin)));
         let precondition = Precondition::IfMatch(etag);
-        self.submit(Operation { precondition, is_repair, ..operation }).await.map(drop)
+        self.submit(Operation { precondition, is_repair: true, ..operation }).await.map(drop)
     }
 
     /// Submits `operation` to the consensus, along with the candidate peers for allocating the pin.
@@ -62,7 +60,7 @@ impl PinService {
         self.roster.may_write().await?;
         let is_repair = operation.is_repair;
         operation.writers_time = self.roster.writers_time().await;
-        if operation.kind.pin().is_none() && self.roster.all_know_claims_v3() {
+        if operation.kind.pin().is_none() && self.roster.may_log_current_entries() {
             operation.removal_time = self.roster.removal_time();
         }
         self.set_lineage(&mut operation).await?;
@@ -70,12 +68,12 @@ impl PinService {
             && !operation.is_repair
         {
             // A pin that is restored, or changes its form, brings its time of creation along.
-            pin.created = pin.created.or_else(|| self.arrivals.next(&self.roster));
+            pin.created = pin.created.or_else(|| self.arrivals.next());
             // The writer of the pinset knows only the defaults of this peer's configuration.
             if let Some(defaults) = self.roster.settings.borrow().replication {
                 pin.options.replication = pin.options.replication.or(defaults);
             }
-            if !pin.options.user_allocations.is_empty() && self.roster.outdated_member().is_none() {
+            if !pin.options.user_allocations.is_empty() {
                 pin.named.clone_from(&pin.options.user_allocations);
             }
         }
@@ -125,7 +123,7 @@ impl PinService {
 
     /// Returns the lineage of a pin that replaces `from` (reference/copies.md#replaced-pins).
     pub(crate) async fn lineage_after(&self, from: &Cid) -> Result<Lineage, ApiError> {
-        if !self.roster.all_keep_lineage.load(std::sync::atomic::Ordering::Relaxed) {
+        if !self.roster.were_members_current.load(std::sync::atomic::Ordering::Relaxed) {
             return Ok(Lineage::default());
         }
         let replaced = self.pinset.pin_of(PinKey::from_cid(from)).await?;

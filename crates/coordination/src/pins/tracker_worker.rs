@@ -259,8 +259,10 @@ impl Jobs {
         let is_retry = job.action == Action::Pin && job.attempts > 0;
         let failed =
             is_retry.then(|| read::tracker_row(view, &job.key).ok().flatten().map(Box::new)).flatten();
-        let (tools, in_flight) = (self.tools.clone(), self.in_flight.clone());
-        let (place, traced) = ((job.key.clone(), job.revision), traced(&job));
+        let tools = self.tools.clone();
+        let in_flight = self.in_flight.clone();
+        let place = (job.key.clone(), job.revision);
+        let traced = traced(&job);
         let span = traced.clone();
         let work = async move {
             let result = match request {

@@ -27,7 +27,9 @@ impl PinsetApi for PinsetReader {
 
     /// Each page shows the pinset as it is when the page is read.
     fn allocations(&self, kinds: PinKindFilter) -> Pages<Pin> {
-        let (store, mut cursor, mut limit) = (self.store.clone(), Cursor::all(Tree::Pins), FIRST_PAGE);
+        let store = self.store.clone();
+        let mut cursor = Cursor::all(Tree::Pins);
+        let mut limit = FIRST_PAGE;
         stream(move || {
             if cursor.is_done() {
                 return Ok(None);
@@ -42,7 +44,9 @@ impl PinsetApi for PinsetReader {
     }
 
     fn pinset_at_once(&self, kinds: PinKindFilter) -> Pages<Pin> {
-        let (store, mut cursor, mut snapshot) = (self.store.clone(), Cursor::all(Tree::Pins), None);
+        let store = self.store.clone();
+        let mut cursor = Cursor::all(Tree::Pins);
+        let mut snapshot = None;
         stream(move || {
             let snapshot = match &snapshot {
                 Some(taken) => taken,
@@ -74,12 +78,14 @@ impl PinsetApi for PinsetReader {
     }
 
     fn requested_pins(&self) -> Pages<Pin> {
-        let (store, mut cursor) = (self.store.clone(), Cursor::all(Tree::Pins));
+        let store = self.store.clone();
+        let mut cursor = Cursor::all(Tree::Pins);
         stream(move || {
             if cursor.is_done() {
                 return Ok(None);
             }
-            let (view, mut own) = (store.snapshot()?, Vec::new());
+            let view = store.snapshot()?;
+            let mut own = Vec::new();
             for pin in read::decode_pins(cursor.next_page_of(&*view, PAGE)?) {
                 own.extend(match pin.is_claimed {
                     true => claims::read::own_pin(&*view, &pin.key(), &Owner::Operator)?.map(|(pin, _)| pin),

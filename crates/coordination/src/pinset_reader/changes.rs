@@ -127,7 +127,8 @@ fn changes_after(
 ) -> Result<Vec<Event>, ApiError> {
     let snapshot = store.snapshot()?;
     check_kept(Kept::read(&*snapshot)?, position)?;
-    let (mut changes, mut from) = (Vec::new(), position.batch);
+    let mut changes = Vec::new();
+    let mut from = position.batch;
     for _ in 0..BATCHES_PER_PAGE / BATCHES {
         let rows = events::batches(&*snapshot, from, newest, BATCHES)?;
         let Some((last, _)) = rows.last() else { break };
@@ -201,7 +202,8 @@ mod tests {
         }
         store.commit(rows, Durability::Flushed).unwrap();
 
-        let (mut position, mut positions) = (EventPosition { history: 0, batch: 0, index: 0 }, Vec::new());
+        let mut position = EventPosition { history: 0, batch: 0, index: 0 };
+        let mut positions = Vec::new();
         let mut pages = Vec::new();
         loop {
             let page = changes_after(&store, position, sizes.len() as u64).unwrap();

@@ -8,7 +8,6 @@ use std::{sync::Arc, time::Duration};
 
 use cluster_core::{
     PeerId, UnixMillis,
-    capability::Capability,
     naming::{Assignment, KeptRecord, Name, index::List, read},
     ports::{
         BoxFuture, RecordRouting,
@@ -110,10 +109,8 @@ impl RecordService {
             let ping = roster.last_ping(peer);
             match ping.report {
                 _ if *peer == roster.local => self.routing.is_some(),
-                Some(report) if report.has(Capability::Names) => {
-                    report.public_node || !(ping.has_node(peer) || report.follower)
-                }
-                _ => false,
+                Some(report) => report.public_node || !(ping.has_node(peer) || report.follower),
+                None => false,
             }
         });
         let reachable = roster.reachable();
@@ -125,7 +122,8 @@ impl RecordService {
 
     /// Returns the newest valid record of a key that is stored, or that the network shows within `limit`.
     pub(crate) async fn find(&self, key: PeerId, limit: Duration) -> Option<IpnsRecord> {
-        let (roster, question) = (&self.roster, &PeerQuery::FindRecord(key.to_string()));
+        let roster = &self.roster;
+        let question = &PeerQuery::FindRecord(key.to_string());
         let ask = |peer| async move {
             let answer: Option<String> =
                 timeout(limit, question.ask(roster.local, &*roster.calls(peer))).await.ok()?.ok()?;
@@ -154,7 +152,8 @@ impl RecordService {
         }
         let time = self.roster.expiry_time();
         let read = self.pinset.view(move |view| {
-            let (mut outdated, mut held_back) = (Vec::new(), Vec::new());
+            let mut outdated = Vec::new();
+            let mut held_back = Vec::new();
             for row in List::Expiries.before(view, time)? {
                 let Some((key, _)) = read::split_record_key(&row) else { continue };
                 if read::record(view, &key)?.filter(|it| !it.served.is_empty())

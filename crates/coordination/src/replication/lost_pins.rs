@@ -88,7 +88,8 @@ impl LostPinDetector {
     }
 
     async fn compare_all(&mut self) -> Result<(), ApiError> {
-        let (mut cursor, began) = (pinned(), now());
+        let mut cursor = pinned();
+        let began = now();
         while !cursor.is_done() {
             let page_began = Instant::now();
             let (compared, lost) = self.compare(&mut cursor, PAGE).await?;

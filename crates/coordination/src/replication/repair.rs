@@ -5,8 +5,11 @@ mod content_health;
 mod counted_pins;
 mod drain;
 mod health_watch;
+mod incomplete_copies;
+mod lagging_peers;
 mod live_copies;
 mod planner_worker;
+mod problems;
 mod sharded_roots;
 mod shared_blocks;
 mod state_health;
@@ -16,23 +19,20 @@ pub use health_watch::HealthWatch;
 
 use crate::{
     DuplicateIdDetector, Informers, MetricsBoard, NameService, PinService, Sharding, SyncStatus, Tables,
-    membership::Decommission,
-    operator::{disks::DiskService, takedowns},
-    ownership::mfs::MfsService,
-    pins::copy_confirmer::CopyConfirmer,
-    pinset_reader::PinsetReader,
-    roster::Roster,
-    status::ClusterStatus,
+    membership::Decommission, operator::disks::DiskService, ownership::mfs::MfsService,
+    pins::copy_confirmer::CopyConfirmer, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
 };
 use cluster_core::{
     PeerId, PinKey,
     pinset::search::FoundPins,
     planner::{PlannerConfig, Progress},
+    ports::repair_api::Problem,
     ports::{
         Members, RepairApi,
         cluster_api::Answer,
         repair_api::{ContentHealth, Drain, Figure, Order, RebalancePlan},
     },
+    release::Release,
 };
 use content_health::Unit;
 use parking_lot::Mutex;
@@ -69,7 +69,8 @@ impl RepairApi for RepairService {
             let (health, disks) = futures_util::future::join(self.judge_copies(Unit::Root), disks).await;
             let mut health = health?;
             health.problems.extend(disks);
-            health.problems.extend(takedowns::not_obeyed(&self.roster));
+            let too_old = self.roster.describe_writers_older_than(Release::PREVIOUS);
+            health.problems.extend(too_old.map(Problem::general));
             health.problems.extend(self.naming.problem());
             Ok(health)
         })

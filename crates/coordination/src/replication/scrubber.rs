@@ -70,8 +70,8 @@ impl Scrubber {
         let per_byte = self.interval.as_secs_f64()
             / 2.0
             / held.max(self.ipfs.repo_stat().await?.repo_size).max(1) as f64;
-        let (mut cursor, mut owed) =
-            (TrackedCursor::of(&[TrackedState::Pinned], BTreeSet::new()), Duration::ZERO);
+        let mut cursor = TrackedCursor::of(&[TrackedState::Pinned], BTreeSet::new());
+        let mut owed = Duration::ZERO;
         loop {
             let page;
             (page, cursor) =
@@ -97,7 +97,8 @@ impl Scrubber {
         (per_byte, owed): (f64, &mut Duration),
         mut skips: impl FnMut(&LongCid) -> bool,
     ) -> Result<Scrubbed, IpfsError> {
-        let (mut walk, key) = (walk_of(pin.cid, pin.depth), pin.key());
+        let mut walk = walk_of(pin.cid, pin.depth);
+        let key = pin.key();
         let result = loop {
             let next = walk.find(|cid| !skips(cid));
             walk.visit_next(next.into_iter().collect());

@@ -3,7 +3,6 @@
 use super::Roster;
 use cluster_core::{
     PeerId, Pin, UnixMillis,
-    capability::Capability,
     clocks::{Clock, ClockVerdict, Dating, Standing},
     go_duration,
     ports::consensus::{Rejection, SubmitError},
@@ -51,12 +50,6 @@ impl Roster {
     pub(crate) fn removal_time(&self) -> UnixMillis {
         let latest = self.clocks.lock().latest;
         self.dating_time().max(latest.map(|clock| clock.time(steady_now())).unwrap_or_default())
-    }
-
-    /// Returns whether a change may use [`Capability::ClaimsV3`]. A member of Raft stops at an entry that it cannot read.
-    pub(crate) fn all_know_claims_v3(&self) -> bool {
-        let reads = |peer: &PeerId| self.has(peer, Capability::ClaimsV3) == Some(true);
-        !self.is_raft || self.members().iter().all(reads)
     }
 
     /// Returns a better time than that of this peer's clock, if there is one.

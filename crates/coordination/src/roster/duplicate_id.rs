@@ -3,7 +3,7 @@
 
 use crate::{PeerQuery, roster::Roster};
 use cluster_core::PeerId;
-use cluster_runtime::{random, round};
+use cluster_runtime::round;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -27,8 +27,8 @@ pub struct DuplicateIdDetector {
 }
 
 impl DuplicateIdDetector {
-    pub(crate) fn new(roster: Arc<Roster>, interval: Duration) -> Self {
-        Self { roster, interval, process: random(), processes: Mutex::default(), found: Mutex::default() }
+    pub(crate) fn new(roster: Arc<Roster>, interval: Duration, process: u64) -> Self {
+        Self { roster, interval, process, processes: Mutex::default(), found: Mutex::default() }
     }
 
     /// Runs the job.
@@ -56,7 +56,8 @@ impl DuplicateIdDetector {
 
     /// Notes the process of `peer`. Returns the duplicates that this peer has seen itself.
     pub(crate) fn on_hello(&self, peer: PeerId, process: u64) -> Vec<String> {
-        let (mut processes, seen) = (self.processes.lock(), (process, Instant::now()));
+        let mut processes = self.processes.lock();
+        let seen = (process, Instant::now());
         processes.retain(|_, [(_, last), _]| self.is_recent(*last));
         let [last, before] = processes.entry(peer).or_insert([seen; 2]);
         if last.0 != process {

@@ -110,7 +110,8 @@ impl IpfsWatch {
 
     /// Runs the job that polls the IPFS daemon for its identity. `ready` is called when the daemon first responds.
     pub async fn run(self, ipfs: Arc<dyn IpfsConnector>, ready: impl FnOnce(&IpfsId)) {
-        let (mut ready, mut failures_in_a_row) = (Some(ready), 0_u32);
+        let mut ready = Some(ready);
+        let mut failures_in_a_row = 0_u32;
         loop {
             *self.0.asked.lock() = Some(tokio::time::Instant::now());
             let answer = round(ipfs.id()).await;

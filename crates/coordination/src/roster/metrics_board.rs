@@ -91,7 +91,8 @@ impl MetricsBoard {
         if peer == self.me {
             return Verdict::Ignore;
         }
-        let (now, is_ping) = (now(), metric.name == PING);
+        let now = now();
+        let is_ping = metric.name == PING;
         let mut state = self.state.lock();
         let expires = metric.expires;
         if let Some(reading) = state.clocks.get(&peer) {
@@ -200,7 +201,8 @@ impl MetricsBoard {
         let text = &monitor.last(PING, peer).filter(|ping| !ping.value.is_empty())?.value;
         let (decoded, value) = pings.entry(*peer).or_default();
         if decoded != text {
-            (*decoded, *value) = (text.clone(), PingValue::decode(text));
+            *decoded = text.clone();
+            *value = PingValue::decode(text);
         }
         Some(read(value))
     }
@@ -350,7 +352,8 @@ mod tests {
     #[test]
     fn a_greeted_peer_is_a_member_and_its_own_ping_stays() {
         let board = MetricsBoard::new(PeerId::random());
-        let (silent, heard) = (PeerId::random(), PeerId::random());
+        let silent = PeerId::random();
+        let heard = PeerId::random();
         let sent = PingValue { peername: "b".to_owned(), ..PingValue::default() };
         board.on_metric(ping(heard, &sent.encode(), HOUR));
         board.count_as_member(silent, HOUR);
@@ -387,7 +390,9 @@ mod tests {
     #[test]
     fn peers_are_ranked_by_the_metrics_named() {
         let board = MetricsBoard::new(PeerId::random());
-        let (a, b, c) = (PeerId::random(), PeerId::random(), PeerId::random());
+        let a = PeerId::random();
+        let b = PeerId::random();
+        let c = PeerId::random();
         for (peer, space) in [(a, 1), (b, 2), (c, 3)] {
             let value = space.to_string();
             board.on_metric(Metric {

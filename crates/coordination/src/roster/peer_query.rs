@@ -100,6 +100,11 @@ pub enum PeerQuery {
     Secret(Fingerprint),
     /// Answered with the fingerprint of the peer's current secret.
     SecretInUse,
+    /// Says that the caller stops. Answered with `null`.
+    Farewell {
+        /// The `process` of the caller's pings.
+        process: u64,
+    },
     /// Answered with the IDs that the peer has seen two processes use.
     Hello {
         /// The random number of the caller's process.
@@ -134,6 +139,7 @@ impl PeerQuery {
             | Self::Tables(_)
             | Self::TablesAfter { .. } => false,
             Self::Awaited
+            | Self::Farewell { .. }
             | Self::Hello { .. }
             | Self::KeepRecord { .. }
             | Self::Lineages(_)
@@ -181,7 +187,8 @@ impl UploadQuery {
         roster: &Roster,
         peer: PeerId,
     ) -> Result<T, CallError> {
-        let (query, calls) = (PeerQuery::Upload(self.clone()), roster.calls(peer));
+        let query = PeerQuery::Upload(self.clone());
+        let calls = roster.calls(peer);
         let stalled = async {
             sleep(CHECK_EVERY).await;
             while !roster.state(&peer).is_stalled() {

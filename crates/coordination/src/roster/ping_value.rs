@@ -2,11 +2,8 @@
 //! (reference/behaviour.md#metrics-of-peers).
 
 use cluster_core::{
-    Multiaddr, PeerId, UnixMillis,
-    capability::{Capabilities, Capability},
-    peer_state::IpfsHealth,
-    planner::Candidacy,
-    ports::ipfs_connector::IpfsId,
+    Multiaddr, PeerId, UnixMillis, peer_state::IpfsHealth, planner::Candidacy, ports::ipfs_connector::IpfsId,
+    release::Release,
 };
 use multiaddr::Protocol;
 use serde::{Deserialize, Serialize};
@@ -25,7 +22,7 @@ pub struct PingValue {
     pub ipfs_id: Option<PeerId>,
     /// The addresses of the sender's IPFS daemon.
     pub ipfs_addresses: Vec<Multiaddr>,
-    /// `None` from a Go peer or an older release.
+    /// `None` from a Go peer.
     pub report: Option<PeerReport>,
 }
 
@@ -45,10 +42,8 @@ pub struct PeerReport {
     pub(crate) store_failing: bool,
     /// Number of pins that have not fitted on it since its start.
     pub(crate) misfits: u64,
-    /// What 0.4.0 sends and reads in place of the capabilities: its number of tables.
-    tables: usize,
-    #[serde(serialize_with = "write_names", deserialize_with = "read_names")]
-    capabilities: Capabilities,
+    #[serde(rename = "capabilities", serialize_with = "write_release", deserialize_with = "read_release")]
+    pub(crate) release: Release,
     /// The digests of its open and its guarded tables.
     pub(crate) open: u64,
     pub(crate) guarded: u64,
@@ -56,8 +51,7 @@ pub struct PeerReport {
     pub(crate) with_pins: u64,
     /// The digest of the public tables.
     pub(crate) public: u64,
-    /// The digest of all its rows, by which 0.3.0 compares them.
-    pub(crate) facts: u32,
+
     /// Whether its IPFS daemon is an embedded node with an ID of its own.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) public_node: bool,
@@ -69,6 +63,11 @@ pub struct PeerReport {
     pub(crate) is_behind: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follower: bool,
+    /// Whether its `trusted_peers` is a list, so that the secret makes nobody trusted there.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_trust_list: bool,
+    /// A random number that is new at each start.
+    pub(crate) process: u64,
     /// For a follower that keeps a share, about how many sixteenths of the pins that has. Each change costs a ping.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) share: Option<u8>,
@@ -77,24 +76,15 @@ pub struct PeerReport {
     pub(crate) ping_lifetime: Option<u64>,
 }
 
-fn write_names<S: serde::Serializer>(set: &Capabilities, to: S) -> Result<S::Ok, S::Error> {
-    to.collect_seq(set.names())
+fn write_release<S: serde::Serializer>(release: &Release, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(release.capabilities())
 }
 
-fn read_names<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Capabilities, D::Error> {
-    Ok(Capabilities::from_names(&Vec::deserialize(from)?))
+fn read_release<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Release, D::Error> {
+    Ok(Release::from_capabilities(&Vec::deserialize(from)?))
 }
 
 impl PeerReport {
-    pub(crate) fn announce_capabilities(&mut self) {
-        const TABLES_OF_0_4: usize = 17;
-        (self.tables, self.capabilities) = (TABLES_OF_0_4, Capabilities::ALL);
-    }
-
-    pub(crate) fn has(&self, capability: Capability) -> bool {
-        self.capabilities.has(capability) || (self.tables > 0 && Capabilities::OF_0_4.has(capability))
-    }
-
     pub(crate) fn ipfs_health(&self) -> IpfsHealth {
         match (self.ipfs_down, self.ipfs_stalled) {
             (true, _) => IpfsHealth::Down,

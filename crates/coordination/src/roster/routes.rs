@@ -159,8 +159,8 @@ impl Roster {
             Reachability::Relayed => 2,
             Reachability::Unreachable | Reachability::Silent => 3,
         };
-        let (mut health, unknown) =
-            (NetworkHealth::default(), Route { state: Reachability::Unknown, relay: None, round_trip: None });
+        let mut health = NetworkHealth::default();
+        let unknown = Route { state: Reachability::Unknown, relay: None, round_trip: None };
         for (index, from) in peers.iter().enumerate() {
             health.peers.insert(*from, (self.last_ping(from).peername, self.state(from).reachability()));
             for (to, report) in peers.iter().zip(&reports).skip(index + 1) {

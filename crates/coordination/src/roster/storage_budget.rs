@@ -32,7 +32,8 @@ impl StorageBudget {
     pub(crate) fn set(&self, free: u64, is_full: bool) {
         let mut budget = self.0.lock();
         let budget = budget.get_or_insert_default();
-        (budget.free, budget.is_full) = (free, is_full);
+        budget.free = free;
+        budget.is_full = is_full;
     }
 
     /// Returns what ended leases have stored since the last call.

@@ -74,8 +74,8 @@ impl TopicRpc {
         question: Value,
         is_asked: impl Fn(&PeerId) -> bool,
     ) -> Vec<Value> {
-        let (roster, question) =
-            (&self.roster, &PeerQuery::Counterpart { topic: topic.name.to_owned(), question });
+        let roster = &self.roster;
+        let question = &PeerQuery::Counterpart { topic: topic.name.to_owned(), question };
         let mut peers = roster.present();
         peers.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && is_asked(peer));
         let ask = async |peer| timeout(limit, question.ask(roster.local, &*roster.calls(peer))).await;

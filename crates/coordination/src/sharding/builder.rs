@@ -62,7 +62,9 @@ impl OpenShard {
 
 impl Builder {
     pub(super) fn new(sharding: Arc<Sharding>, record: Record, rooms: Rooms) -> Self {
-        let (measured, finishing, stored) = (Some(Instant::now()), JoinSet::new(), Vec::new());
+        let measured = Some(Instant::now());
+        let finishing = JoinSet::new();
+        let stored = Vec::new();
         Self { sharding, record, rooms, quota_room: None, measured, finishing, stored }
     }
 
@@ -131,7 +133,8 @@ impl Builder {
 
     async fn measure(&mut self) -> Result<(), ApiError> {
         self.await_finishing(0).await?;
-        (self.rooms, self.measured) = (self.sharding.measure_rooms().await, Some(Instant::now()));
+        self.rooms = self.sharding.measure_rooms().await;
+        self.measured = Some(Instant::now());
         Ok(())
     }
 
@@ -162,7 +165,8 @@ impl Builder {
         shard.delivery.send(&UploadMessage::Root { cid, is_partial: false }).await?;
         let OpenShard { delivery, reserved: (charged, reserved), has_blocks, .. } = shard;
         self.rooms.refund(&charged, reserved.saturating_sub(size));
-        let (sharding, mut claim) = (self.sharding.clone(), part.claim(&self.record, Vec::new()));
+        let sharding = self.sharding.clone();
+        let mut claim = part.claim(&self.record, Vec::new());
         claim.pin.options.pin_update = replaces.filter(|old| *old != part.cid);
         self.finishing.spawn(async move {
             let mut delivered = delivery.finish(false).await?;

@@ -123,7 +123,8 @@ impl Sharding {
         }
         for page in parts.chunks(PINS_PER_CALL) {
             let mut waiting = Vec::from_iter(page.iter().map(|part| PinKey::from_cid(&part.cid)));
-            let (began, mut progressed) = (Instant::now(), Instant::now());
+            let began = Instant::now();
+            let mut progressed = Instant::now();
             loop {
                 let pins = self.pinset.pins_of(waiting.clone()).await?;
                 let copies = join_all(pins.iter().map(|(pin, _)| self.confirmed(pin))).await;

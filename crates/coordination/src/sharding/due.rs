@@ -3,9 +3,9 @@
 use super::Sharding;
 use cluster_core::{
     PinKey, PinKind,
-    capability::Capability,
     claims::{self, Owner, usage},
     ports::datastore::{Snapshot, StoreError},
+    release::Release,
     shards::{Backlog, Facts, Record, State, Step, exports, read},
 };
 use std::{
@@ -32,13 +32,8 @@ impl Sharding {
         let in_requests = self.local.in_requests.lock().clone();
         let time = self.roster.expiry_time();
         let mut workers = self.roster.running();
-        workers.retain(|peer| {
-            self.roster.is_writer(peer) && self.roster.has(peer, Capability::Shards) == Some(true)
-        });
-        let writers = self.roster.running().into_iter().chain(self.roster.members());
-        let has_labels = !writers
-            .filter(|peer| self.roster.is_writer(peer))
-            .any(|peer| self.roster.has(&peer, Capability::ShardClaims) == Some(false));
+        workers.retain(|peer| self.roster.is_writer(peer) && self.roster.release_of(peer).is_some());
+        let has_labels = self.roster.writers_older_than(Release::V0_7).is_empty();
         let is_own =
             |it: &Record| it.worker == self.roster.local || (is_first && !workers.contains(&it.worker));
         // A worker whose clock is wrong expires nothing.

@@ -7,7 +7,6 @@ use super::{
 };
 use cluster_core::{
     Backoff, ErrorChain, PinKey, UnixMillis,
-    capability::Capability,
     ports::{BoxFuture, cluster_api::ApiError},
     shards::{Record, State, Step, read},
 };
@@ -81,7 +80,8 @@ impl Sharding {
         if self.roster.check_may_write().is_err() {
             return Ok(());
         }
-        let (this, is_first) = (self.clone(), self.tables.is_first_with(Capability::Shards));
+        let this = self.clone();
+        let is_first = self.tables.is_first_writer();
         let Due { steps: mut due, of_others } =
             self.pinset.view(move |view| this.due(view, is_first)).await?;
         if due.values().any(|(step, _)| step.needs_every_writer()) && !self.has_every_writer().await {
@@ -169,7 +169,8 @@ impl Sharding {
     }
 
     async fn split(self: &Arc<Self>, record: Record) -> Result<(), ApiError> {
-        let (id, Some(root)) = (record.id, record.root) else { return Ok(()) };
+        let id = record.id;
+        let Some(root) = record.root else { return Ok(()) };
         // A request does that itself.
         if !self.local.in_requests.lock().contains(&id) {
             self.take_over_late_pin(&record).await?;

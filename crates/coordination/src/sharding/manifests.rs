@@ -79,8 +79,8 @@ impl Sharding {
     /// Returns the manifest itself, and its shards.
     pub(super) async fn read_manifest(&self, manifest: &Cid) -> Result<Vec<Part>, ApiError> {
         let block = self.read_part(manifest, lengthen(manifest)).await?;
-        let (head, size) =
-            (ManifestHead::decode(&block).map_err(malformed)?, stated_size(&lengthen(manifest), &block));
+        let head = ManifestHead::decode(&block).map_err(malformed)?;
+        let size = stated_size(&lengthen(manifest), &block);
         let mut parts = vec![Part { kind: PartKind::Manifest, cid: *manifest, size }];
         for (number, page) in head.pages.iter().enumerate() {
             let shards =

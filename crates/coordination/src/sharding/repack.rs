@@ -72,7 +72,8 @@ impl Sharding {
 impl Builder {
     /// Stores the manifest of `root`. When this returns, all its parts are claimed, and have their minimum of copies.
     pub(super) async fn complete(&mut self, root: Cid, earlier: Vec<Part>) -> Result<Completed, ApiError> {
-        let (sharding, limit) = (self.sharding.clone(), self.record.options.shard_size);
+        let sharding = self.sharding.clone();
+        let limit = self.record.options.shard_size;
         // A changed folder may be smaller than a shard, and still have unchanged files that must not move.
         let descends = self.record.state == State::Splitting && self.record.options.pin_update.is_some();
         let mut cover = Cover::new(if descends { limit.min(SMALL_PIN) } else { limit });
@@ -92,7 +93,8 @@ impl Builder {
         sharding.await_copies(&self.record, &unconfirmed).await?;
 
         let bytes = parts.iter().fold(manifest.size, |sum, part| sum.saturating_add(part.size));
-        let (top, count) = (top.unwrap_or(manifest.cid), parts.len() as u64 + 1);
+        let top = top.unwrap_or(manifest.cid);
+        let count = parts.len() as u64 + 1;
         let used = known.iter().enumerate().filter(|(number, _)| cover.used_count(*number) > 0);
         let used = used.map(|(_, it)| it.part.cid).collect();
         Ok(Completed { layout: Layout { manifest: manifest.cid, top, parts: count, bytes }, used })
@@ -109,7 +111,8 @@ impl Builder {
         all.extend(earlier.into_iter().map(|part| (part, false)));
         let mut seen = BTreeSet::new();
         all.retain(|(part, _)| part.kind != PartKind::Manifest && seen.insert(part.cid));
-        let (sharding, mut known) = (&self.sharding, Vec::new());
+        let sharding = &self.sharding;
+        let mut known = Vec::new();
         let read =
             |(part, is_new): (Part, bool)| async move { (part, is_new, sharding.read_list(part.cid).await) };
         let mut lists = stream::iter(all).map(read).buffered(READS_AT_ONCE);
@@ -154,8 +157,11 @@ impl Repacker<'_> {
     }
 
     async fn walk(&mut self, cover: &mut Cover, known: &[Known]) -> Result<(), ApiError> {
-        let (sharding, may_fetch, mut strays) = (self.builder.sharding.clone(), self.may_fetch(), Vec::new());
-        let (sharding, session) = (&sharding, &sharding.content.session(Some(self.root)).uncached());
+        let sharding = self.builder.sharding.clone();
+        let may_fetch = self.may_fetch();
+        let mut strays = Vec::new();
+        let session = &sharding.content.session(Some(self.root)).uncached();
+        let sharding = &sharding;
         let read = |ToRead { cid, shard }| async move {
             sharding.roster.takedowns.check(&cid)?;
             let data = match shard {

@@ -149,7 +149,8 @@ impl PinsWithRoots {
         mut request: PinRequest,
         is_sharded: Option<bool>,
     ) -> Result<(Pin, Etag), ApiError> {
-        let (sharding, key) = (&self.sharding, request.pin.key());
+        let sharding = &self.sharding;
+        let key = request.pin.key();
         sharding.catch_up().await?;
         let current = sharding.current(key.clone()).await?.filter(|record| !record.is_derived);
         let mut before = sharding.own_pin(key.clone()).await?;
@@ -387,9 +388,10 @@ impl Sharding {
                 available: peers.len(),
             }));
         }
-        let (mut held, size) =
-            (BTreeMap::<PeerId, u64>::new(), record.layout.map_or(0, |layout| layout.bytes));
-        let (mut pages, rooms) = (self.survey(self.parts(record).await?), self.measure_rooms().await);
+        let mut held = BTreeMap::<PeerId, u64>::new();
+        let size = record.layout.map_or(0, |layout| layout.bytes);
+        let mut pages = self.survey(self.parts(record).await?);
+        let rooms = self.measure_rooms().await;
         while let Some(page) = pages.try_next().await? {
             for PartCopies { part, pinned, .. } in page.iter().map(super::Surveyed::to_copies) {
                 pinned.into_iter().for_each(|peer| *held.entry(peer).or_default() += part.size);

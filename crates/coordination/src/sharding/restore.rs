@@ -90,7 +90,8 @@ impl RestoreApi for RestoresWithRoots {
         if tenant.is_some() || !self.sharding.is_used() {
             return self.whole.removed(tenant);
         }
-        let (sharding, whole) = (self.sharding.clone(), self.whole.removed(None));
+        let sharding = self.sharding.clone();
+        let whole = self.whole.removed(None);
         let open = async move {
             let records = sharding.pinset.view(read::ended).await?;
             let mut roots = Vec::new();
@@ -104,7 +105,8 @@ impl RestoreApi for RestoresWithRoots {
             }
             let skipped = Arc::new(skipped);
             let others = whole.and_then(move |page| {
-                let (sharding, skipped) = (sharding.clone(), skipped.clone());
+                let sharding = sharding.clone();
+                let skipped = skipped.clone();
                 async move { sharding.pinset.view(move |view| without_roots(view, page, &skipped)).await }
             });
             Ok::<_, ApiError>(futures_util::stream::iter([Ok(roots)]).chain(others))
@@ -136,7 +138,8 @@ impl RestoreApi for RestoresWithRoots {
 
     fn presence(&self, keys: Vec<PinKey>) -> Answer<'_, Vec<Presence>> {
         Box::pin(async move {
-            let (sharding, mut found) = (&self.sharding, self.whole.presence(keys.clone()).await?);
+            let sharding = &self.sharding;
+            let mut found = self.whole.presence(keys.clone()).await?;
             for (key, found) in keys.into_iter().zip(&mut found).filter(|_| sharding.is_used()) {
                 let record = match sharding.current(key.clone()).await? {
                     None => sharding.restorable(key).await?,

@@ -36,15 +36,19 @@ pub(super) struct Rooms {
 impl Sharding {
     /// Lists the peers that can get blocks now, be they full or not.
     pub(super) fn usable_peers(&self) -> Vec<PeerId> {
-        let (roster, mut peers) = (&self.roster, self.roster.running());
-        let (reachable, departing, may_hold) = (roster.reachable(), roster.departing(), roster.may_hold());
+        let roster = &self.roster;
+        let mut peers = self.roster.running();
+        let reachable = roster.reachable();
+        let departing = roster.departing();
+        let may_hold = roster.may_hold();
         peers.retain(|peer| reachable.contains(peer) && !departing.contains(peer) && may_hold(peer));
         peers.retain(|peer| !roster.state(peer).is_stalled());
         peers
     }
 
     pub(super) async fn measure_rooms(&self) -> Rooms {
-        let (usable, mut rooms) = (self.usable_peers(), Rooms::default());
+        let usable = self.usable_peers();
+        let mut rooms = Rooms::default();
         let ask = |peer: PeerId| async move {
             Some((peer, timeout(ANSWER_LIMIT, self.roster.calls(peer).repo_stat()).await.ok()?.ok()?))
         };
@@ -118,13 +122,15 @@ impl Rooms {
         options: &PinOptions,
         (size, preferred): (u64, &[PeerId]),
     ) -> Result<Destinations, ApiError> {
-        let (roster, service, usable) =
-            (&sharding.roster, &sharding.claims.pin_service, sharding.usable_peers());
+        let roster = &sharding.roster;
+        let service = &sharding.claims.pin_service;
+        let usable = sharding.usable_peers();
         let rejected = |rejection: Rejection| ApiError::from(SubmitError::Rejected(rejection));
         let policy = options.replication.policy().map_err(|error| rejected(error.into()))?;
         let ReplicationPolicy::Between { min, max } = policy else {
             let all = Vec::from_iter(usable.into_iter().filter(|peer| roster.holds_all(peer)));
-            let (receivers, spares) = (all.clone(), Vec::new());
+            let receivers = all.clone();
+            let spares = Vec::new();
             return Ok(Destinations { receivers, allocations: all, everywhere: true, wanted: 1, spares });
         };
         let mut ranked = service.candidates(&options.user_allocations, &[]);

@@ -3,9 +3,9 @@
 use super::Sharding;
 use cluster_core::{
     Cid, Pin, PinDepth, PinKey, PinKind,
-    capability::Capability,
     claims::{self, Claim, Owner, exports::is_imported},
     ports::cluster_api::ApiError,
+    release::Release,
     shards::{Layout, Part, PartKind, Record, State, exports, read},
 };
 use std::collections::HashMap;
@@ -72,7 +72,8 @@ impl Sharding {
     }
 
     async fn claimed_parts(&self, record: &Record) -> Result<Claimed, ApiError> {
-        let (own, factors) = (record.clone(), record.options.replication);
+        let own = record.clone();
+        let factors = record.options.replication;
         let entry = move |claim: &Claim| {
             Part::of(claim).map(|part| (part.cid, (part, claim.pin.options.replication == factors)))
         };
@@ -121,7 +122,7 @@ impl Sharding {
         let Some(mut claim) = claim.filter(|it| it.is_live() && it.pin.options.metadata != label) else {
             return Ok(());
         };
-        if self.tables.require(Capability::ShardClaims).await.is_err() {
+        if self.roster.require(Release::V0_7).await.is_err() {
             return Ok(());
         }
         claim.pin.options.metadata = label;

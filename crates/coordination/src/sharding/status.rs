@@ -45,8 +45,9 @@ impl Holder {
         if self.shards == 0 || rank(&status) > rank(&self.worst) {
             self.worst = status;
         }
-        (self.worst.verified, self.shards, self.bytes) =
-            (verified, self.shards + 1, self.bytes.saturating_add(size));
+        self.worst.verified = verified;
+        self.shards += 1;
+        self.bytes = self.bytes.saturating_add(size);
     }
 }
 
@@ -78,7 +79,8 @@ impl Sharding {
             ..ShardCounts::default()
         };
         let mut fewest = (counts.total > parts.len() as u64).then_some(0);
-        let (mut pages, mut holders) = (self.survey(parts), BTreeMap::<PeerId, Holder>::new());
+        let mut pages = self.survey(parts);
+        let mut holders = BTreeMap::<PeerId, Holder>::new();
         while let Some(page) = pages.try_next().await? {
             for mut surveyed in page {
                 let copies = (surveyed.pinned().count() + surveyed.surplus.len()).min(most_holders);
@@ -152,7 +154,8 @@ impl Sharding {
         root: &Cid,
         factors: ReplicationFactors,
     ) -> Result<(), ApiError> {
-        let (mut most, mut progressed) = (0, Instant::now());
+        let mut most = 0;
+        let mut progressed = Instant::now();
         while let Some(record) = self.current(PinKey::from_cid(root)).await? {
             let record = record.with_factors(factors);
             let ShardCounts { complete, total, .. } =
@@ -160,7 +163,8 @@ impl Sharding {
             if complete == total {
                 break;
             } else if complete > most {
-                (most, progressed) = (complete, Instant::now());
+                most = complete;
+                progressed = Instant::now();
             } else if progressed.elapsed() >= PATIENCE {
                 let cause = format!(
                     "{} of its {total} shards lack copies: `cluster-ctl status {root}` says why",

@@ -40,8 +40,8 @@ impl Surveyed {
     }
 
     pub(super) fn to_copies(&self) -> PartCopies {
-        let (holders, pinned) =
-            (self.statuses.iter().map(|on| on.peer), self.pinned().chain(self.surplus.clone()));
+        let holders = self.statuses.iter().map(|on| on.peer);
+        let pinned = self.pinned().chain(self.surplus.clone());
         PartCopies { part: self.part, holders: holders.collect(), pinned: pinned.collect() }
     }
 }
@@ -54,12 +54,15 @@ impl Sharding {
         self: &Arc<Self>,
         parts: Vec<Part>,
     ) -> BoxStream<'static, Result<Vec<Surveyed>, ApiError>> {
-        let (this, silent, mut parts) = (self.clone(), Arc::new(Silent::default()), parts.into_iter());
+        let this = self.clone();
+        let silent = Arc::new(Silent::default());
+        let mut parts = parts.into_iter();
         let pages = std::iter::from_fn(move || {
             Some(Vec::from_iter(parts.by_ref().take(PAGE))).filter(|it| !it.is_empty())
         });
         let survey = move |page| {
-            let (this, silent) = (this.clone(), silent.clone());
+            let this = this.clone();
+            let silent = silent.clone();
             async move { this.survey_page(page, &silent).await }
         };
         stream::iter(pages).map(survey).buffered(PAGES_AT_ONCE).boxed()

@@ -9,12 +9,12 @@ use crate::ownership::claims::unless_outdated;
 use cluster_core::{
     Pin, PinDepth, PinKey, PinKind, PinOptions,
     access::Scopes,
-    capability::Capability,
     claims::{Action, Claim, Owner, usage},
     ports::{
         cluster_api::{ApiError, GlobalPinStatus, PinRequest, Scope},
         consensus::{Etag, Precondition, SubmitError},
     },
+    release::Release,
     shards::{Form, Record, State, Wish},
 };
 use cluster_runtime::random;
@@ -91,7 +91,7 @@ impl Sharding {
                 .check_pins(used.pins)
                 .map_err(|error| SubmitError::Rejected(error.into()))?;
         }
-        self.tables.require(Capability::ShardClaims).await?;
+        self.roster.require(Release::V0_7).await?;
 
         let current = self.current(pin.key()).await?.filter(|record| record.state != State::Joining);
         let id = current.as_ref().map_or_else(|| random().max(1), |record| record.id);

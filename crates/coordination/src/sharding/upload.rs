@@ -15,13 +15,13 @@ use crate::{
 use cluster_core::{
     Cid, Pin, PinKey, PinKind, PinOptions, UnixMillis,
     byte_size::ByteSize,
-    capability::Capability,
     ports::{
         add_api::{AddInputError, AddRequest, AddedEntry, CANNOT_ASSEMBLE},
         cluster_api::ApiError,
         ipfs_connector::says_no_room,
         upload_failure::Retry,
     },
+    release::Release,
     shards::{Form, Layout, Part, PartKind, Record, State, Wish, read},
 };
 use cluster_import::malformed;
@@ -76,7 +76,7 @@ impl ShardedUpload {
         }
         let is_derived = request.by.tenant.is_some();
         if is_derived {
-            sharding.tables.require(Capability::ShardClaims).await?;
+            sharding.roster.require(Release::V0_7).await?;
             options = public_options(&options);
         }
         let cutter = Cutter::new(options.shard_size);
@@ -85,14 +85,16 @@ impl ShardedUpload {
             ..Record::new(random(), sharding.roster.local, options, sharding.roster.dating_time())
         };
         let _in_request = InRequest::new(&sharding, record.id);
-        let (builder, (sample, open, interior)) = (Builder::new(sharding, record, rooms), Default::default());
+        let builder = Builder::new(sharding, record, rooms);
+        let (sample, open, interior) = Default::default();
         let upload = Self { builder, cutter, sample, open, interior, _in_request };
         upload.builder.sharding.create(&upload.builder.record).await.map(|()| upload)
     }
 
     /// Returns the peers that may get shards, for the lines of the response.
     pub(crate) fn candidates(&self) -> Destinations {
-        let (allocations, (receivers, spares)) = (self.builder.sharding.usable_peers(), Default::default());
+        let allocations = self.builder.sharding.usable_peers();
+        let (receivers, spares) = Default::default();
         Destinations { receivers, allocations, everywhere: false, wanted: 0, spares }
     }
 
@@ -124,7 +126,8 @@ impl ShardedUpload {
                 }
             }
             (Cut::End(list), open) => {
-                let (open, sample) = (open.take(), std::mem::take(&mut self.sample));
+                let open = open.take();
+                let sample = std::mem::take(&mut self.sample);
                 let open = match open {
                     Some(open) => open,
                     None => self.begin_shard(list.bytes()..=list.bytes(), sample).await?,
@@ -342,7 +345,8 @@ impl ShardedUpload {
 
     /// Lists the other uploads that are not complete. One of them may be the attempt that this one repeats.
     async fn unfinished(&self) -> Result<Vec<(Record, Vec<Part>)>, ApiError> {
-        let (Builder { sharding, record: own, .. }, mut found) = (&self.builder, Vec::new());
+        let Builder { sharding, record: own, .. } = &self.builder;
+        let mut found = Vec::new();
         for (record, _) in sharding.pinset.view(read::backlog).await? {
             if matches!(record.state, State::Uploading | State::Interrupted) && record.id != own.id {
                 let parts = sharding.parts(&record).await?;

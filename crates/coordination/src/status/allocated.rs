@@ -55,7 +55,9 @@ impl ClusterStatus {
         let answers = peers.iter().map(|peer| {
             let keys =
                 |wanted| pins.iter().filter(|pin| is_allocated(pin, peer) == wanted).map(Pin::key).collect();
-            let (keys, others, is_member) = (keys(true), keys(false), members.contains(peer));
+            let others = keys(false);
+            let keys = keys(true);
+            let is_member = members.contains(peer);
             async move {
                 match is_member {
                     true => tokio::join!(call.ask(&self.roster, *peer, keys), self.surplus_on(*peer, others)),
@@ -73,8 +75,9 @@ impl ClusterStatus {
             })
             .collect();
         for (peer, (answers, mut surplus)) in peers.iter().zip(answers) {
-            let (template, is_member, mut answers) =
-                (self.template(*peer), members.contains(peer), answers.into_iter());
+            let template = self.template(*peer);
+            let is_member = members.contains(peer);
+            let mut answers = answers.into_iter();
             for status in &mut statuses {
                 let answer = if is_allocated(&status.pin, peer) { answers.next() } else { None };
                 status.peers.extend(match answer {

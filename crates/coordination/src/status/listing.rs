@@ -75,7 +75,8 @@ impl ClusterStatus {
     }
 
     fn list_with(&self, listing: &Listing, counters: &Counters) -> Pages {
-        let (local, members) = (self.roster.local, self.roster.peers_to_call());
+        let local = self.roster.local;
+        let members = self.roster.peers_to_call();
         let absent = counters.iter().filter_map(|(counter, _)| match counter {
             Counter::Peer(peer) if !self.roster.is_follower && !members.contains(&peer) => Some(peer),
             _ => None,
@@ -97,7 +98,8 @@ impl ClusterStatus {
                 true => (self.roster.is_rust_peer(&peer), self.ask_member(peer, listing)),
                 false => (true, self.ask_absent(peer, listing)),
             };
-            let (this, start) = (self.clone(), listing.after());
+            let this = self.clone();
+            let start = listing.after();
             let stand_in: StandIn = Box::new(move |after| {
                 let after = after.or(start);
                 let allocated = this.allocated_to(peer, after.as_ref());
@@ -133,7 +135,8 @@ impl ClusterStatus {
     /// Asks a peer that is no member about the pins that are allocated to it. It may well run, and only its pings are
     /// missing. But its own list could come from an outdated pinset.
     fn ask_absent(&self, peer: PeerId, listing: &Listing) -> Statuses {
-        let (roster, filter) = (self.roster.clone(), listing.filter());
+        let roster = self.roster.clone();
+        let filter = listing.filter();
         let pages = self.allocated_to(peer, listing.after().as_ref());
         Box::pin(pages.map_err(call_failed).and_then(move |pins| {
             let roster = roster.clone();
@@ -154,7 +157,8 @@ impl ClusterStatus {
 
     /// Streams the pins that name `peer` in their allocations, in key order.
     fn allocated_to(&self, peer: PeerId, after: Option<&PinKey>) -> Pins {
-        let (store, prefix) = (self.pinset.store.clone(), peer_prefix(&peer));
+        let store = self.pinset.store.clone();
+        let prefix = peer_prefix(&peer);
         let mut cursor = Cursor::prefix(Tree::ByPeer, &prefix);
         if let Some(after) = after {
             cursor = cursor.after(peer_key(&peer, after));

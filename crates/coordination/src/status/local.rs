@@ -141,7 +141,8 @@ impl LocalStatus {
 
     /// Reads the stored states of `keys`. The caller has the pins already, so they are not looked up.
     pub(crate) async fn statuses_of(&self, keys: Vec<PinKey>) -> Result<Vec<LocalPinStatus>, ApiError> {
-        let (in_flight, template) = (self.in_flight.clone(), self.template());
+        let in_flight = self.in_flight.clone();
+        let template = self.template();
         let lost_before = self.watch.lost_before();
         read_store(&self.store, move |store| {
             let running = in_flight.all();
@@ -164,7 +165,8 @@ impl LocalStatus {
         after: Option<PinKey>,
         shape: impl Fn(LocalPinStatus) -> T + Send + 'static,
     ) -> BoxStream<'static, Result<Vec<T>, ApiError>> {
-        let (store, in_flight) = (self.store.clone(), self.in_flight.clone());
+        let store = self.store.clone();
+        let in_flight = self.in_flight.clone();
         let template = self.template();
         let mut limit = FIRST_PAGE;
         let lost_before = self.watch.lost_before();
@@ -182,7 +184,8 @@ impl LocalStatus {
             if page.is_empty() {
                 return Ok(None);
             }
-            let (mut statuses, mut bytes) = (Vec::with_capacity(page.len()), 0);
+            let mut statuses = Vec::with_capacity(page.len());
+            let mut bytes = 0;
             for mut tracked in page {
                 mark_if_lost(&mut tracked.row, lost_before);
                 let status = of_tracked(&template, tracked, &running);
@@ -203,7 +206,8 @@ impl LocalStatus {
         after: Option<PinKey>,
         limit: usize,
     ) -> Result<FoundStatuses, ApiError> {
-        let (in_flight, template) = (self.in_flight.clone(), self.template());
+        let in_flight = self.in_flight.clone();
+        let template = self.template();
         read_store(&self.store, move |store| {
             // Read `in_flight` before the store. In the opposite order, a pin that finishes between the two reads would
             // be reported as queued.
@@ -279,8 +283,10 @@ impl LocalStatus {
             }
             Ok(pins)
         });
-        let (stored, ipfs) = (stored.await?, &self.ipfs);
-        let (daemon, expected) = (ipfs.id().await?.id, stored.len());
+        let stored = stored.await?;
+        let ipfs = &self.ipfs;
+        let daemon = ipfs.id().await?.id;
+        let expected = stored.len();
         let pins = ipfs.held(stored).await?;
         if pins.len() < expected {
             self.watch.doubt();
@@ -303,9 +309,11 @@ impl LocalStatus {
     pub(crate) fn recover_all(&self) -> BoxStream<'static, Result<Vec<LocalPinStatus>, ApiError>> {
         let waiting: Vec<TrackedState> = TrackedState::ALL.into_iter().filter(|s| s.is_waiting()).collect();
         let mut cursor = read::TrackedCursor::of(&waiting, BTreeSet::new());
-        let (store, in_flight) = (self.store.clone(), self.in_flight.clone());
+        let store = self.store.clone();
+        let in_flight = self.in_flight.clone();
         let template = self.template();
-        let (tracker, runtime) = (self.tracker.clone(), tokio::runtime::Handle::current());
+        let tracker = self.tracker.clone();
+        let runtime = tokio::runtime::Handle::current();
         let mut limit = FIRST_PAGE;
         stream(move || {
             let page = cursor.next_page(&*store, limit)?;

@@ -109,7 +109,8 @@ impl Merging {
     /// status found.
     fn take(&mut self, key: &PinKey) -> GlobalPinStatus {
         let mut pin = None;
-        let (mut peers, mut absent) = (Vec::with_capacity(self.inputs.len()), Vec::new());
+        let mut peers = Vec::with_capacity(self.inputs.len());
+        let mut absent = Vec::new();
         for input in &mut self.inputs {
             if let Some((_, status)) = input.ahead.pop_front_if(|(front, _)| front == key) {
                 pin.get_or_insert((status.pin, status.created));

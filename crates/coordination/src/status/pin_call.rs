@@ -37,7 +37,7 @@ impl PinCall {
                 Ok(statuses) if statuses.len() == keys.len() => {
                     return statuses.into_iter().map(Ok).collect();
                 }
-                // An older release does not have the method. Any other failure shows again for the pins that it affects.
+                // The failure shows again for the pins that it affects.
                 Ok(_) | Err(CallError::Failed { .. }) => {}
                 Err(error) => return vec![Err(error); keys.len()],
             }
@@ -47,7 +47,8 @@ impl PinCall {
             Self::Status | Self::ListedStatus => calls.status(key),
             Self::Recover => calls.recover(key),
         });
-        let (mut running, mut answers) = (stream::iter(running).buffered(CALLS_AT_ONCE), Vec::new());
+        let mut running = stream::iter(running).buffered(CALLS_AT_ONCE);
+        let mut answers = Vec::new();
         while let Some(answer) = running.next().await {
             // Do not wait for a peer that is down once for every pin.
             if let Err(CallError::Unreachable { .. } | CallError::Timeout { .. }) = answer {

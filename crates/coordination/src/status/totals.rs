@@ -37,7 +37,8 @@ pub fn count(store: &dyn Datastore, in_flight: &InFlight) -> Result<Totals, ApiE
         }
     }
     statuses.retain(|(_, total)| *total != 0);
-    let (mut kinds, mut peers) = (Vec::new(), Vec::new());
+    let mut kinds = Vec::new();
+    let mut peers = Vec::new();
     for (counter, total) in counters.iter() {
         match counter {
             Counter::Kind(kind) => kinds.push((PinKind::from_stored(i32::from(kind)), total)),

@@ -50,12 +50,14 @@ impl HistoryPruner {
 
     /// Asks the other peers. Returns the report, and the writers.
     async fn survey(&self) -> Result<(HistoryReport, Vec<PeerId>), ApiError> {
-        let (history, peers) = (self.history()?, self.others().await?);
+        let history = self.history()?;
+        let peers = self.others().await?;
         let mut report = HistoryReport { past: history.past().await?, ..HistoryReport::default() };
         report.pruning_on.extend(report.past.is_pruning.then(|| self.named(self.roster.local)));
         let ask = async |peer| (peer, timeout(ANSWER_LIMIT, history.history_of(peer)).await.ok());
         let mut answers = stream::iter(Vec::from_iter(peers.into_iter().map(ask))).buffered(ASKED_AT_ONCE);
-        let (members, mut writers) = (self.roster.running(), Vec::new());
+        let members = self.roster.running();
+        let mut writers = Vec::new();
         while let Some((peer, answer)) = answers.next().await {
             let is_writer = self.roster.is_writer(&peer);
             let hold_up = match answer {
@@ -99,7 +101,8 @@ impl HistoryPruner {
     /// Runs the job that prunes once in `interval`, and warns of members that came too late for the whole history.
     pub async fn run(self: Arc<Self>, interval: Option<Duration>) {
         let Ok(history) = self.history() else { return };
-        let (mut warned, mut tried) = (BTreeSet::new(), Instant::now());
+        let mut warned = BTreeSet::new();
+        let mut tried = Instant::now();
         let mut checked = Instant::now();
         // Peers with the same interval then rarely prune at the same time.
         let spread = 1.0 + (cluster_runtime::random() % 100) as f64 / 1000.0;
@@ -143,7 +146,7 @@ impl HistoryPruner {
     fn warn_of_late_member(&self, peer: PeerId) {
         tracing::warn!(
             target: "crdt",
-            "{} cannot get the whole pinset: it runs Go IPFS Cluster or an earlier release, and the history that it \
+            "{} cannot get the whole pinset: it runs Go IPFS Cluster, and the history that it \
              would replay was pruned. Upgrade it",
             self.describe(peer)
         );

@@ -2,8 +2,9 @@
 //! (reference/copies.md#a-peer-that-may-be-behind). Whatever destroys content or gives a verdict asks here first.
 
 mod clocks;
-mod lineage;
 mod lost_blocks;
+mod member_releases;
+mod stopped_writers;
 mod watcher;
 
 use crate::{
@@ -75,6 +76,7 @@ pub(crate) struct State {
     has_joined: AtomicBool,
     /// The writers that others were waiting for when this peer was behind. It may never have met them.
     heard_of: Mutex<BTreeSet<PeerId>>,
+    farewells: Mutex<stopped_writers::Farewells>,
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
@@ -87,6 +89,7 @@ impl State {
             touch: Mutex::new(Touch::new(steady_now(), config.patience)),
             has_joined: AtomicBool::new(false),
             heard_of: Mutex::default(),
+            farewells: Mutex::default(),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
             may_listen: watch::Sender::new(false),
@@ -117,6 +120,11 @@ impl SyncStatus {
         let writers = self.writers().await;
         let is_heard = |writer: &PeerId| self.roster.state(writer).is_running();
         if writers.keys().any(is_heard) { Vec::new() } else { writers.into_keys().collect() }
+    }
+
+    /// Returns whether `writer` answers this peer under its own identity.
+    pub async fn is_answered_by(&self, writer: PeerId) -> bool {
+        self.roster.settings_of(writer).await.is_some()
     }
 
     /// Notes whether a writer has said that this peer is removed. That cannot come as a row, since nobody talks to such a peer.
@@ -167,7 +175,7 @@ impl SyncStatus {
                 return Ok(false);
             }
             match history.catch_up_with(writer).await {
-                // It runs an earlier release, or belongs to a cluster with another name.
+                // It is a Go peer, or belongs to a cluster with another name.
                 Err(CallError::Failed { .. } | CallError::Refused { .. }) => Ok(true),
                 answer => answer,
             }
@@ -255,7 +263,8 @@ impl SyncStatus {
             return true;
         }
         let has_caught_up = self.catch_up(Changes::All).await.is_ok();
-        let (touch, now) = (self.state.touch.lock(), steady_now());
+        let touch = self.state.touch.lock();
+        let now = steady_now();
         // A Go peer cannot be asked, and varies its interval by 30 %.
         let come = touch.come_within(now, self.config.announce_interval.mul_f32(1.3));
         has_caught_up

@@ -9,9 +9,9 @@ mod with_pins;
 use crate::{Informers, IpfsWatch, MetricsBoard, pinset_reader::PinsetReader, roster::Roster};
 use anti_entropy::Exchanged;
 use cluster_core::{
-    Keypair, PeerId, access,
-    capability::Capability,
+    Keypair, PeerId,
     ports::{Consensus, ConsistencyApi, Network, cluster_api::ApiError},
+    release::Release,
     tables::{Audience, Rows, Table, Write, comparing::Scope, stored},
     trust::TrustSet,
 };
@@ -19,7 +19,7 @@ use cluster_runtime::{now, round};
 use futures_util::future::{join, join_all, join3};
 use parking_lot::Mutex;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{Arc, atomic::AtomicBool},
     time::Duration,
 };
@@ -58,7 +58,7 @@ pub(crate) struct State {
     gives_guarded: Mutex<BTreeMap<PeerId, bool>>,
     /// The digest of the open tables when this process last made a key to seal rows.
     sealed_for: tokio::sync::Mutex<Option<u64>>,
-    /// When all writers were last found to know of claims.
+    /// When this peer last checked that it may change claims.
     claims_checked: Mutex<Option<tokio::time::Instant>>,
     /// Whether the last attempt to save the record of trust has failed.
     is_trust_failing: AtomicBool,
@@ -71,8 +71,6 @@ pub(crate) struct State {
 struct Summary {
     open: u64,
     guarded: u64,
-    /// Of all rows, for peers of 0.3.0.
-    facts: u32,
 }
 
 impl Tables {
@@ -122,19 +120,18 @@ impl Tables {
         self.consensus.change_tables(rows.into()).await?;
         drop(writing);
         self.reload().await?;
-        let (roster, mut told) = (&self.roster, self.roster.present());
+        let roster = &self.roster;
+        let mut told = self.roster.present();
         // Volunteers learn of it from the next ping.
         told.retain(|peer| *peer != roster.local && roster.is_rust_peer(peer) && !roster.is_volunteer(peer));
         Ok(self.exchange_with(Vec::from_iter(told)).await)
     }
 
+    /// A drain is judged at once by which members run, and the rules for a claim depend on their releases. Pings tell both.
     async fn check_may_write(&self) -> Result<(), ApiError> {
         self.roster.may_write().await?;
         self.roster.until_members_are_heard().await;
-        self.roster.outdated_member().map_or(Ok(()), |peer| {
-            let cause = format!("the member {peer} runs an older release");
-            Err(ApiError::Impossible { what: "write this to Raft's log", cause })
-        })
+        Ok(())
     }
 
     async fn stamp(&self, writes: Vec<Write>) -> Result<Rows, ApiError> {
@@ -143,32 +140,13 @@ impl Tables {
             .iter()
             .filter_map(Write::table)
             .filter(|spec| self.roster.is_raft || spec.audience != Audience::Public);
-        let mut needed =
-            Vec::from_iter(tables.map(|spec| spec.capability).filter(|needed| *needed != Capability::Facts));
-        needed.dedup();
-        for capability in needed {
-            self.require(capability).await?;
+        if let Some(needed) = tables.map(|spec| spec.needs).max().filter(|needed| *needed > Release::Earlier)
+        {
+            self.roster.require(needed).await?;
         }
-        let (local, now) = (self.roster.local, now());
+        let local = self.roster.local;
+        let now = now();
         self.pinset.read(move |store| Ok(stored::stamp(&*store.snapshot()?, writes, local, now)?)).await
-    }
-
-    /// Fails if a writer of this suite lacks `capability`. Go peers never get rows, and nothing tells their followers from their writers.
-    pub(crate) async fn require(&self, capability: Capability) -> Result<(), ApiError> {
-        let roster = &self.roster;
-        // A peer that has just joined counts as heard until its first ping comes, or is overdue.
-        while self.others().any(|peer| self.metrics.ping_value(&peer).is_none() && roster.is_writer(&peer)) {
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        }
-        let lacks = |peer: &PeerId| roster.is_writer(peer) && roster.has(peer, capability) == Some(false);
-        let older = BTreeSet::from_iter(roster.running().into_iter().chain(roster.members()).filter(lacks));
-        let names = Vec::from_iter(older.iter().map(|peer| roster.name_of(peer))).join(", ");
-        let cause = match older.len() {
-            0 => return Ok(()),
-            1 => format!("{names} runs an older release: the operator must upgrade or remove it"),
-            _ => format!("{names} run an older release: the operator must upgrade or remove them"),
-        };
-        Err(ApiError::Impossible { what: "make the change", cause })
     }
 
     /// Returns whether this peer would hear it if a guarded row of `author` were deleted. If not, it must not honour the row.
@@ -183,8 +161,8 @@ impl Tables {
             loop {
                 round(async {
                     self.informers.report(|report| {
-                        (report.ipfs_down, report.ipfs_stalled) =
-                            (self.watch.is_down(), self.watch.is_stalled());
+                        report.ipfs_down = self.watch.is_down();
+                        report.ipfs_stalled = self.watch.is_stalled();
                         let is_failing = self.tracker.is_failing();
                         // That makes the planner look for pins to move.
                         report.misfits += u64::from(is_failing && !report.store_failing);
@@ -209,23 +187,23 @@ impl Tables {
         let before = *self.state.summary.lock();
         let read = self.pinset.read(move |store| {
             let view = store.snapshot()?;
-            let (open, guarded) =
-                (stored::summary(&*view, Audience::Open)?, stored::summary(&*view, Audience::Guarded)?);
+            let open = stored::summary(&*view, Audience::Open)?;
+            let guarded = stored::summary(&*view, Audience::Guarded)?;
             if before.is_some_and(|before| (before.open, before.guarded) == (open, guarded)) {
                 return Ok(None);
             }
-            let rows = stored::small_tables(&*view)?;
-            let [a, b, c, d, ..] = access::hash(&rows.clone().known_to_0_3().encode());
-            Ok(Some((Summary { open, guarded, facts: u32::from_be_bytes([a, b, c, d]) }, rows)))
+            Ok(Some((Summary { open, guarded }, stored::small_tables(&*view)?)))
         });
         let Some((summary, rows)) = read.await? else {
             self.save_trust().await;
             return Ok(());
         };
         self.informers.report(|report| {
-            (report.open, report.guarded, report.facts) = (summary.open, summary.guarded, summary.facts);
+            report.open = summary.open;
+            report.guarded = summary.guarded;
         });
-        let (old, stored_trust) = (self.roster.rows(), rows.about_trust());
+        let old = self.roster.rows();
+        let stored_trust = rows.about_trust();
         self.roster.set_rows(rows);
         self.state.reloaded.notify_one();
         *self.state.summary.lock() = Some(summary);
@@ -238,11 +216,6 @@ impl Tables {
 
     /// Returns whether this peer does the work for which one writer is enough.
     pub(crate) fn is_first_writer(&self) -> bool {
-        self.is_first_with(Capability::TableSync)
-    }
-
-    /// Like [`Tables::is_first_writer`], for work that needs `capability`.
-    pub(crate) fn is_first_with(&self, capability: Capability) -> bool {
         let roster = &self.roster;
         roster.check_may_write().is_ok()
             && !roster.is_outvoted(&roster.local)
@@ -252,7 +225,6 @@ impl Tables {
                     && roster.is_writer(&peer)
                     && !roster.is_foreign(&peer)
                     && !roster.is_outvoted(&peer)
-                    && roster.has(&peer, capability) != Some(false)
             })
     }
 

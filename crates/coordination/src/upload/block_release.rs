@@ -88,7 +88,8 @@ impl BlockRelease {
 
     /// Returns whether all roots of an upload have been pinned recursively since the upload ended.
     async fn is_pinned(&self, stream: &KeptStream) -> Result<bool, ApiError> {
-        let (roots, ended) = (Vec::from_iter(roots_of(stream)), stream.ended);
+        let roots = Vec::from_iter(roots_of(stream));
+        let ended = stream.ended;
         read_store(&self.store, move |store| {
             let view = store.snapshot()?;
             roots.iter().try_fold(!roots.is_empty(), |all, root| {

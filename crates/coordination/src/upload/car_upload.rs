@@ -45,8 +45,9 @@ impl Car {
 
 impl Upload {
     pub(super) async fn add_car(&mut self, mut pieces: Pieces) -> Result<(), ApiError> {
-        let (mut car, mut root_part, is_incremental) =
-            (None::<Car>, None::<Vec<u8>>, self.request.incremental.is_some());
+        let mut car = None::<Car>;
+        let mut root_part = None::<Vec<u8>>;
+        let is_incremental = self.request.incremental.is_some();
         while let Some(piece) = pieces.next().await {
             match (piece?, &mut car) {
                 (AddPiece::File { path, .. }, None) => {
@@ -73,7 +74,8 @@ impl Upload {
                         && root_part.is_none()
                         && [ROOT_PART, SPARSE_ROOT_PART].map(str::as_bytes).contains(&&*path) =>
                 {
-                    (self.is_sparse, root_part) = (path == SPARSE_ROOT_PART.as_bytes(), Some(Vec::new()));
+                    self.is_sparse = path == SPARSE_ROOT_PART.as_bytes();
+                    root_part = Some(Vec::new());
                 }
                 (AddPiece::Bytes(bytes), _) if let Some(text) = &mut root_part => {
                     text.extend(bytes.iter().take(MAX_ROOT_PART - text.len()));
@@ -121,7 +123,8 @@ impl Upload {
 
     async fn take_blocks(&mut self, car: &mut Car) -> Result<(), ApiError> {
         loop {
-            let (block, root) = (car.reader.next_block().map_err(malformed)?, car.root()?);
+            let block = car.reader.next_block().map_err(malformed)?;
+            let root = car.root()?;
             if car.reader.roots().is_some() && !std::mem::replace(&mut car.has_header, true) {
                 self.on_header(root).await?;
             }

@@ -4,7 +4,6 @@ use super::session::Pieces;
 use crate::roster::{Roster, upload_query::UploadQuery};
 use cluster_core::{
     PeerId,
-    capability::Capability,
     ports::{BoxStream, add_api::Asked, cluster_api::ApiError, content::LongCid},
 };
 use cluster_unixfs::cid_format::inlined;
@@ -109,21 +108,21 @@ impl Offers {
         asked: Asked,
     ) -> Result<Vec<bool>, ApiError> {
         roster.check_may_write()?;
-        let (may_hold, mut holders) = (roster.may_hold(), roster.running());
+        let may_hold = roster.may_hold();
+        let mut holders = roster.running();
         holders.retain(may_hold);
-        let is_old =
-            |peer: &PeerId| roster.is_foreign(peer) || roster.has(peer, Capability::Offers) == Some(false);
-        if holders.iter().any(|peer| roster.is_writer(peer) && is_old(peer)) {
-            return Err(ApiError::Unsupported {
-                what: "an incremental upload to Go peers or releases before 0.6.0",
-            });
+
+        if holders.iter().any(|peer| roster.is_writer(peer) && roster.is_foreign(peer)) {
+            return Err(ApiError::Unsupported { what: "an incremental upload to Go peers" });
         }
         if cids.is_empty() {
             return Ok(Vec::new());
         }
         let reachable = roster.reachable();
         let query = UploadQuery::Intact(as_text(&cids));
-        holders.retain(|peer| reachable.contains(peer) && !is_old(peer) && !roster.state(peer).is_stalled());
+        holders.retain(|peer| {
+            reachable.contains(peer) && !roster.is_foreign(peer) && !roster.state(peer).is_stalled()
+        });
         let (mut peers, searches) = self.update(upload, |peers| {
             let searches =
                 peers.sources.is_empty() && (peers.searches < MIN_SEARCHES || peers.receivers.is_empty());

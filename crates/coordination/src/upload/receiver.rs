@@ -101,7 +101,8 @@ impl UploadReceiver {
     }
 
     async fn until_confirmed(&self, key: PinKey) -> Result<bool, CallError> {
-        let (local, began) = (self.roster.calls(self.roster.local), Instant::now());
+        let local = self.roster.calls(self.roster.local);
+        let began = Instant::now();
         while local.confirm(vec![key.clone()]).await?.pins.is_empty() {
             sleep(LOOK_AFTER.max(began.elapsed() / 8)).await;
         }
@@ -139,9 +140,11 @@ impl UploadReceiver {
     /// In a task of its own, because it may take longer than any call. It ends with this receiver, so that a peer that stops
     /// can close its stores.
     fn start(self: &Arc<Self>, id: u64, root: LongCid) -> Job {
-        let ((sender, state), polled) = (watch::channel(Assembled::Running), Arc::new(Notify::new()));
-        let (this, assembly, job) =
-            (Arc::downgrade(self), self.assemble(root), Job { state, polled: polled.clone() });
+        let (sender, state) = watch::channel(Assembled::Running);
+        let polled = Arc::new(Notify::new());
+        let this = Arc::downgrade(self);
+        let assembly = self.assemble(root);
+        let job = Job { state, polled: polled.clone() };
         drop(cluster_runtime::spawn(async move {
             let work = async {
                 sender.send_replace(assembly.await);
@@ -159,8 +162,9 @@ impl UploadReceiver {
     }
 
     fn assemble(&self, root: LongCid) -> BoxFuture<'static, Assembled> {
-        let (ipfs, informers, arriving) =
-            (self.ipfs.clone(), self.informers.clone(), self.arriving.upgrade());
+        let ipfs = self.ipfs.clone();
+        let informers = self.informers.clone();
+        let arriving = self.arriving.upgrade();
         let takedowns = Some(self.roster.takedowns.clone()).filter(|all| !all.is_empty());
         let denied = takedowns.map(|all| Arc::new(move |cid: &LongCid| all.has(cid)) as _);
         Box::pin(async move {

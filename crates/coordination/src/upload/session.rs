@@ -67,7 +67,8 @@ impl Upload {
         reservation: Option<Box<dyn Reservation>>,
         reports: mpsc::Sender<Result<AddReport, ApiError>>,
     ) -> Self {
-        let (sent, roots) = ([None; 2], Vec::new());
+        let sent = [None; 2];
+        let roots = Vec::new();
         Self {
             in_transit: adding.content.begin_upload(),
             has_whole_roots: request.format == AddFormat::Files || request.is_version,
@@ -96,7 +97,8 @@ impl Upload {
         if self.request.is_sharded {
             let begun = Box::pin(ShardedUpload::begin(self.adding.sharding.clone(), &self.request)).await;
             let shards = begun.map_err(explain)?;
-            (self.destinations, self.shards) = (Some(shards.candidates()), Some(shards.into()));
+            self.destinations = Some(shards.candidates());
+            self.shards = Some(shards.into());
         }
         let outcome = self.import(importer, pieces).await.map_err(explain);
         if let (Err(error), Some(shards)) = (&outcome, self.shards) {

@@ -155,7 +155,9 @@ fn tags(tags: &[(&str, &str)]) -> Option<TagsInformer> {
 }
 
 fn only_ping() -> InformersConfig {
-    let (disk, tags, pinqueue) = (None, None, None);
+    let disk = None;
+    let tags = None;
+    let pinqueue = None;
     InformersConfig { peername: "me".to_owned(), ping_interval: PING_INTERVAL, disk, tags, pinqueue }
 }
 
@@ -460,7 +462,8 @@ fn expired(name: &str, peer: PeerId) -> Metric {
 
 #[tokio::test(start_paused = true)]
 async fn each_expired_metric_raises_one_alert_at_the_next_check() {
-    let (board, tasks) = (MetricsBoard::new(PeerId::random()), Tasks::new());
+    let board = MetricsBoard::new(PeerId::random());
+    let tasks = Tasks::new();
     tasks.run_until_stop("monitor", OnEnd::Stop, raise_alerts(board.clone(), Duration::from_secs(15)));
     let silent = PeerId::random();
     board.on_metric(expired(PING, silent));

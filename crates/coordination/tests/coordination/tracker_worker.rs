@@ -288,7 +288,8 @@ async fn requests_that_end_while_the_store_cannot_be_read_are_not_forgotten() {
     let writer = Writer::open(store.clone(), NoBackend, config).unwrap();
     let (sender, commits) = feed();
     let (pinset, writer) = start_pinset(writer, Arc::new(ToTracker(sender))).unwrap();
-    let (gate, stop) = (Arc::new(Semaphore::new(0)), CancellationToken::new());
+    let gate = Arc::new(Semaphore::new(0));
+    let stop = CancellationToken::new();
     let parts = TrackerDeps {
         shares_kubo: false,
         store: Arc::new(Flaky { store: store.clone(), switch: switch.clone() }),

@@ -40,7 +40,8 @@ pub fn keep_later_expiry(pin: &mut Pin, known: &Pin) {
 /// # Errors
 /// When the store fails.
 pub fn restore_claims(store: &dyn Datastore, local: PeerId, now: UnixMillis) -> Result<u64, StoreError> {
-    let (mut cursor, mut count) = (Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes()), 0);
+    let mut cursor = Cursor::prefix(Tree::Tables, Claims::SPEC.prefix.as_bytes());
+    let mut count = 0;
     while !cursor.is_done() {
         let page = cursor.next_page(store, MAX_PAGE)?;
         let mut due = Vec::from_iter(page.iter().filter_map(stored::typed::<Claims>).map(|(_, claim)| claim));

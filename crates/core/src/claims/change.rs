@@ -99,10 +99,12 @@ impl ClaimChange {
     /// Decodes a change; `None` if it is malformed.
     pub fn decode(bytes: &[u8], rules: Rules, key: PinKey, pin: Option<&Pin>) -> Option<Self> {
         let mut from = RowReader::new(bytes, 1)?;
-        let (kind, owner) = (from.byte()?, Owner::read(from.bytes()?)?);
+        let kind = from.byte()?;
+        let owner = Owner::read(from.bytes()?)?;
         let action = match kind {
             1 => {
-                let (request, size) = (from.optional()?, from.optional()?);
+                let request = from.optional()?;
+                let size = from.optional()?;
                 let mut admission = Admission::Check(Quota::read(&mut from)?);
                 let mut claim = Box::new(Claim { size, ..Claim::new(owner, pin?.clone()) });
                 if rules >= Rules::V2 {

@@ -146,8 +146,9 @@ impl Claim {
 
     /// Returns the factors that it is to get because the replication of its `tenant` has changed.
     pub fn new_factors(&self, tenant: &Tenant, defaults: ReplicationFactors) -> Option<ReplicationFactors> {
-        let (changed, new, old) =
-            (tenant.replication_changed?, tenant.factors(defaults), self.pin.options.replication);
+        let changed = tenant.replication_changed?;
+        let new = tenant.factors(defaults);
+        let old = self.pin.options.replication;
         // The defaults can differ between peers, and a change of them applies only to new pins.
         let applies = tenant.replication.is_some() || self.pin.timestamp <= Some(changed.seconds());
         let keeps_own = self.has_own_factors && old.max.cast_unsigned() < new.max.cast_unsigned();
@@ -258,11 +259,13 @@ impl Row for Claim {
             Some(mut row) => (Source::read(row.bytes()?), row),
             None => (Source::Request, RowReader::new(row, 1)?),
         };
-        let (ended, size) = (row.optional()?, row.optional()?);
+        let ended = row.optional()?;
+        let size = row.optional()?;
         let failure = Some(std::str::from_utf8(row.bytes()?).ok()?).filter(|text| !text.is_empty());
         let end = ended.map(|at| End { at: UnixMillis(at), failure: failure.map(str::to_owned) });
-        let (owner, request, key) =
-            (Owner::read(row.bytes()?)?, row.int()?, PinKey::from_bytes(row.bytes()?).ok()?);
+        let owner = Owner::read(row.bytes()?)?;
+        let request = row.int()?;
+        let key = PinKey::from_bytes(row.bytes()?).ok()?;
         let rest = row.rest();
         let pin = Pin::decode(&key, rest).ok()?;
         let Extension {

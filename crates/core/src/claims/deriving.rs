@@ -53,12 +53,13 @@ pub(crate) fn derive(claims: &[Claim], now: UnixMillis) -> Option<Pin> {
         None => {
             let first = &holding().next()?.pin;
             let mut pin = Pin { depth: first.depth, ..Pin::new(first.cid) };
-            (pin.options.replication, pin.options.expire_at) =
-                (first.options.replication, first.options.expire_at);
+            pin.options.replication = first.options.replication;
+            pin.options.expire_at = first.options.expire_at;
             if let Some(Claim { pin: Pin { options, .. }, .. }) =
                 holding().filter(|claim| claim.owner.is_operator()).min_by_key(|claim| claim.request)
             {
-                (pin.options.name, pin.options.metadata) = (options.name.clone(), options.metadata.clone());
+                pin.options.name = options.name.clone();
+                pin.options.metadata = options.metadata.clone();
             } else if let Some(labelled) = holding().find(|claim| is_labelled_manifest(claim)) {
                 pin.options.metadata.clone_from(&labelled.pin.options.metadata);
             }

@@ -57,7 +57,8 @@ pub fn is_imported(pin: &Pin) -> bool {
 /// Returns the pin that a line stands for if its claims are lost. It keeps whatever they may have wanted.
 pub fn without_claims(mut pin: Pin) -> Pin {
     if pin.options.metadata.contains_key(SHARED) {
-        (pin.depth, pin.options.expire_at) = (PinDepth::RECURSIVE, None);
+        pin.depth = PinDepth::RECURSIVE;
+        pin.options.expire_at = None;
     }
     pin
 }

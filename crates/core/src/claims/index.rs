@@ -54,8 +54,8 @@ pub(crate) fn update_pending(staged: &mut Staged, key: &PinKey) -> Result<(), St
         staged.range(Tree::Tables, prefix, CROWDED).inspect(|rows| is_crowded = rows.len() == CROWDED)
     };
     let claims = read_claims(key, None, |tree, key| staged.get(tree, key), scan)?;
-    let (pin, entry) =
-        (staged.get(Tree::Pins, key.as_bytes())?.map(|row| stored_pin::pin(key, &row)), pending_key(key));
+    let pin = staged.get(Tree::Pins, key.as_bytes())?.map(|row| stored_pin::pin(key, &row));
+    let entry = pending_key(key);
     match (is_crowded || is_pending(pin.as_ref(), &claims), staged.get(Tree::TableIndex, &entry)?) {
         (_, Some(noted)) if hides_operators_pin(&noted, pin.as_ref(), &claims) => {}
         (true, None) => staged.put_transient(Tree::TableIndex, entry, Vec::new()),
@@ -230,7 +230,8 @@ impl Counts {
         let replaced =
             Vec::from_iter(live.iter().filter(|claim| claim.is_replaced()).map(|claim| !claim.request));
         let all_go = live.iter().all(|claim| claim.is_replaced() || replaced.contains(&claim.request));
-        let (pins, replaced) = (live.len() as u64, replaced.len() as u64);
+        let pins = live.len() as u64;
+        let replaced = replaced.len() as u64;
         Self { pins, bytes, copied, everywhere, replaced, replaced_bytes: if all_go { bytes } else { 0 } }
     }
 

@@ -20,9 +20,6 @@ use std::{collections::BTreeMap, ops::Bound};
 /// How many claims a search looks at for one page, unless it sorts them.
 const MAX_LOOKED_AT: usize = 16_384;
 
-/// Key of the row in [`Tree::Meta`] that shows that all members of Raft once knew [`Rules::V2`](super::Rules).
-pub const USES_V2: &[u8] = b"claims/v2";
-
 /// Some claims, and the position from which to read on if there may be more.
 pub type Page = (Vec<Claim>, Option<Vec<u8>>);
 
@@ -42,7 +39,8 @@ pub fn waiting_for(view: &dyn Snapshot, pin: &Pin) -> Result<Vec<Owner>, StoreEr
 }
 
 fn all(view: &dyn Snapshot, tree: Tree, prefix: &[u8]) -> Result<Vec<Row>, StoreError> {
-    let (mut cursor, mut rows) = (Cursor::prefix(tree, prefix), Vec::new());
+    let mut cursor = Cursor::prefix(tree, prefix);
+    let mut rows = Vec::new();
     while !cursor.is_done() {
         rows.extend(cursor.next_page_of(view, MAX_PAGE)?);
     }
@@ -130,11 +128,9 @@ fn page(
     after: Option<&[u8]>,
     limit: usize,
 ) -> Result<Page, StoreError> {
-    let (end, after, limit) = (
-        prefix_end(list).unwrap_or_default(),
-        after.map(|after| [list, after].concat()),
-        limit.min(MAX_PAGE),
-    );
+    let end = prefix_end(list).unwrap_or_default();
+    let after = after.map(|after| [list, after].concat());
+    let limit = limit.min(MAX_PAGE);
     let rows = match is_backwards {
         true => view.page_back(
             Tree::TableIndex,
@@ -192,7 +188,9 @@ pub fn search(
     if matches!(search.order, SearchOrder::Name | SearchOrder::Largest) {
         return sorted(view, owner, search.order, after, limit, find);
     }
-    let (mut found, mut next, mut looked_at) = (Vec::new(), after, 0);
+    let mut found = Vec::new();
+    let mut next = after;
+    let mut looked_at = 0;
     while found.len() < limit && looked_at < MAX_LOOKED_AT {
         let wanted = if looked_at == 0 { limit + 1 } else { MAX_PAGE };
         let (claims, more) =
@@ -222,7 +220,8 @@ fn sorted(
     limit: usize,
     find: impl Fn(Claim) -> Result<Option<Claim>, StoreError>,
 ) -> Result<Page, StoreError> {
-    let (mut first, mut position) = (BTreeMap::<Vec<u8>, Claim>::new(), None);
+    let mut first = BTreeMap::<Vec<u8>, Claim>::new();
+    let mut position = None;
     loop {
         let claims;
         (claims, position) = listed(view, owner, false, position.as_deref(), MAX_PAGE)?;

@@ -114,7 +114,8 @@ pub fn by_day(
     let of_day = |day| {
         let mut peak = None;
         while let Some((noted, row)) = rows.pop_if(|(noted, _)| *noted <= day) {
-            (peak, carried) = ((noted == day).then_some(row.peak), row.last);
+            peak = (noted == day).then_some(row.peak);
+            carried = row.last;
         }
         (day, peak.unwrap_or(carried))
     };

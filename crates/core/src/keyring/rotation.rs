@@ -44,8 +44,10 @@ impl Row for Rotation {
 
     fn decode(bytes: &[u8]) -> Option<Self> {
         let mut row = RowReader::new(bytes, VERSION)?;
-        let (generation, secret) = (row.int()?, Fingerprint(row.bytes()?.try_into().ok()?));
-        let (is_retired, with_followers) = (row.byte()? != 0, row.byte()? != 0);
+        let generation = row.int()?;
+        let secret = Fingerprint(row.bytes()?.try_into().ok()?);
+        let is_retired = row.byte()? != 0;
+        let with_followers = row.byte()? != 0;
         let replaces = row.bytes()?.as_chunks().0.iter().copied().map(Fingerprint).collect();
         let mut recipients = BTreeSet::new();
         while !row.is_empty() {

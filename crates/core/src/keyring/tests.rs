@@ -27,7 +27,8 @@ fn rotated(keyring: &Keyring, to: u8, recipient: PeerId) -> Rotation {
 
 #[test]
 fn a_peer_that_restarts_after_each_step_gets_the_new_secret_and_keeps_strangers_out() {
-    let ([recipient, stranger], disk) = ([(); 2].map(|()| PeerId::random()), Disk::default());
+    let [recipient, stranger] = [(); 2].map(|()| PeerId::random());
+    let disk = Disk::default();
     let rotation = rotated(&Keyring::fixed(secret(0)), 1, recipient);
     let admits = |byte, peer| start(0, &disk).admits(secret(byte).fingerprint(), &peer);
     assert!(admits(0, stranger) && start(0, &disk).follow(rotation.clone()).unwrap());
@@ -52,7 +53,8 @@ fn a_secret_that_is_changed_by_hand_wins_over_the_last_rotation() {
 
 #[test]
 fn a_peer_that_has_missed_a_rotation_or_has_lost_against_one_follows_the_newest() {
-    let ([one, other, off], peer) = ([(); 3].map(|()| Keyring::fixed(secret(0))), PeerId::random());
+    let [one, other, off] = [(); 3].map(|()| Keyring::fixed(secret(0)));
+    let peer = PeerId::random();
     rotated(&one, 1, peer);
     rotated(&other, 2, peer);
     let newest = rotated(&one, 3, peer);

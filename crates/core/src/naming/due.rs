@@ -55,8 +55,8 @@ fn of_claim(view: &Staged, name: &str) -> Result<Vec<Vec<u8>>, StoreError> {
 
 fn of_key(view: &Staged, key: &PeerId) -> Result<Vec<Vec<u8>>, StoreError> {
     let listed = |list, then: &[u8], limit| listed(view, list, &by_key(key, then), limit);
-    let (names, records) =
-        (listed(List::Publishing, &[], usize::MAX)?, listed(List::Sequences, &[], MAX_PAGE)?);
+    let names = listed(List::Publishing, &[], usize::MAX)?;
+    let records = listed(List::Sequences, &[], MAX_PAGE)?;
     // A merge can leave older records beside the newest.
     let mut entries = Vec::from_iter(records.iter().skip(1).map(|row| List::Expiries.entry(&[0; 8], row)));
     let mut newest = None;

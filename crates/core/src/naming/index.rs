@@ -106,7 +106,9 @@ pub fn lookups(
     to: UnixMillis,
 ) -> Result<BTreeSet<String>, StoreError> {
     let at = |interval, offset| List::Lookups.prefix(&slot(interval, offset));
-    let (mut due, mut next, last) = (BTreeSet::new(), at(1, 0), at(u64::MAX, 0));
+    let mut due = BTreeSet::new();
+    let mut next = at(1, 0);
+    let last = at(u64::MAX, 0);
     while let Some((entry, _)) =
         view.page(Tree::TableIndex, Bound::Included(&next), Bound::Excluded(&last), 1)?.pop()
         && let Some(interval) = entry[1..].first_chunk().copied().map(u64::from_be_bytes)

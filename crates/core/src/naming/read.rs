@@ -31,7 +31,8 @@ pub fn next_names(view: &dyn Snapshot, cursor: &mut Cursor, limit: usize) -> Res
 /// Reads the names with this label, oldest first. There is only one, unless two peers have made it while they were apart.
 pub fn labelled(view: &dyn Snapshot, owner: &Owner, label: &Label) -> Result<Vec<Name>, StoreError> {
     let prefix = format!("{}{}/{label} ", Names::SPEC.prefix, owner.as_str());
-    let (mut cursor, mut names) = (Cursor::prefix(Tree::Tables, prefix.as_bytes()), Vec::new());
+    let mut cursor = Cursor::prefix(Tree::Tables, prefix.as_bytes());
+    let mut names = Vec::new();
     while !cursor.is_done() {
         names
             .extend(next_names(view, &mut cursor, MAX_PAGE)?.into_iter().filter(|name| name.label == *label));
@@ -42,7 +43,8 @@ pub fn labelled(view: &dyn Snapshot, owner: &Owner, label: &Label) -> Result<Vec
 
 /// Reads the label and the key of each name of `owner`.
 pub fn labels(view: &dyn Snapshot, owner: &Owner) -> Result<Vec<(Label, Option<PeerId>)>, StoreError> {
-    let (mut cursor, mut labels) = (names_of(Some(owner)), Vec::new());
+    let mut cursor = names_of(Some(owner));
+    let mut labels = Vec::new();
     while !cursor.is_done() {
         labels.extend(next_names(view, &mut cursor, 256)?.into_iter().map(|name| (name.label, name.key)));
     }

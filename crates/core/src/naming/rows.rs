@@ -220,7 +220,8 @@ mod tests {
     #[test]
     fn copies_merge_to_the_same_name_in_any_order() {
         let first = site();
-        let (mut removed, mut edited) = (first.clone(), first.clone());
+        let mut removed = first.clone();
+        let mut edited = first.clone();
         removed.remove(UnixMillis(9));
         edited.settings =
             Settings { changed: UnixMillis(5), keep: 1, replication: (-1, -1), ..edited.settings };

@@ -28,7 +28,8 @@ pub(super) fn from_bytes(bytes: &[u8]) -> Option<Cid> {
 
 /// Parses such a CID from lower-case base32. `None` does not mean that the text is invalid.
 pub(super) fn from_text(text: &str) -> Option<Cid> {
-    let (mut upper, mut bytes) = ([0; TEXT], [0; BYTES]);
+    let mut upper = [0; TEXT];
+    let mut bytes = [0; BYTES];
     let digits = text.strip_prefix('b').filter(|digits| !digits.bytes().any(|b| b.is_ascii_uppercase()))?;
     let upper = upper.get_mut(..digits.len())?;
     upper.copy_from_slice(digits.as_bytes());
@@ -40,7 +41,8 @@ pub(super) fn from_text(text: &str) -> Option<Cid> {
 
 /// Calls `take` with the text that `cid.to_string()` would return.
 pub fn with_cid_text<T>(cid: &Cid, take: impl FnOnce(&str) -> T) -> T {
-    let (mut bytes, mut text) = ([0; BYTES], [b'b'; TEXT]);
+    let mut bytes = [0; BYTES];
+    let mut text = [b'b'; TEXT];
     if cid.version() == Version::V1
         && let Ok(length) = cid.write_bytes(bytes.as_mut_slice())
     {
@@ -70,7 +72,8 @@ mod tests {
             let text = cid.to_string();
             with_cid_text(&cid, |short| assert_eq!(short, text));
             shortcuts += usize::from(from_text(&text) == Some(cid));
-            let (cut, mixed) = (&text[..text.len() - 1], text.replace('a', "A"));
+            let cut = &text[..text.len() - 1];
+            let mixed = text.replace('a', "A");
             for changed in
                 [&text, cut, &mixed, &format!("{text}a"), &format!("{text}aaaaaaaa"), &format!("{text}é")]
             {

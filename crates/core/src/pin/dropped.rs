@@ -10,7 +10,8 @@ impl Pin {
     /// Describes the options of this pin that its replacement lacks. `asked` is what the request gave, and `stored` the
     /// result, with the peer's defaults.
     pub fn dropped_by(&self, asked: &PinOptions, stored: &PinOptions) -> Vec<String> {
-        let (old, mut dropped) = (&self.options, Vec::new());
+        let old = &self.options;
+        let mut dropped = Vec::new();
         if !old.name.is_empty() && asked.name.is_empty() && stored.name != old.name {
             dropped.push(format!("the name {}", quoted(&old.name)));
         }
@@ -20,7 +21,9 @@ impl Pin {
         if lost.len() > KEYS {
             dropped.push(format!("{} more keys of metadata", lost.len() - KEYS));
         }
-        let (was, is, given) = (old.replication, stored.replication, asked.replication);
+        let was = old.replication;
+        let is = stored.replication;
+        let given = asked.replication;
         if (given.min == 0 && was.min != is.min) || (given.max == 0 && was.max != is.max) {
             dropped.push(format!("the replication factor ({was}, now {is})"));
         }

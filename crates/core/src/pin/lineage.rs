@@ -52,7 +52,7 @@ impl Pin {
         let mut own = self.lineage.0.clone();
         if own.is_empty() {
             own.push(Descent { first: self.key(), generation: 0 });
-            // A replacement by a Go peer or an earlier release names only the pin before it.
+            // A replacement by a Go peer names only the pin before it.
             own.extend(
                 self.options.pin_update.map(|from| Descent { first: PinKey::from_cid(&from), generation: 1 }),
             );

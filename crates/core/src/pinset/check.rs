@@ -343,7 +343,8 @@ impl Checker<'_> {
         // Only the Merkle-CRDT can count these.
         let is_of_blocks = |counter: &Counter| matches!(counter, Counter::AbsentBlocks | Counter::BlockBytes);
         for counter in names.into_iter().filter(|counter| !is_of_blocks(counter)) {
-            let (stored, counted) = (stored.get(counter), self.counted.get(counter));
+            let stored = stored.get(counter);
+            let counted = self.counted.get(counter);
             if stored != counted {
                 let what = format!("{counter:?} is {stored} in the store, but the count is {counted}");
                 self.report.add(Tree::Counters, &[], &what);

@@ -170,7 +170,8 @@ pub fn batches(
     to: u64,
     limit: usize,
 ) -> Result<Vec<(u64, EventBatch)>, StoreError> {
-    let (from, to) = (key(from), key(to));
+    let from = key(from);
+    let to = key(to);
     let rows = snapshot.page(Tree::Events, Bound::Included(&from), Bound::Included(&to), limit)?;
     Ok(rows
         .into_iter()

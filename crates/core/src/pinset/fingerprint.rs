@@ -56,7 +56,8 @@ impl Bucket {
 
     fn decode(row: &[u8]) -> Option<Self> {
         let mut reader = RowReader::new(row, VERSION)?;
-        let (elements, tombstones) = (reader.int()?, reader.int()?);
+        let elements = reader.int()?;
+        let tombstones = reader.int()?;
         let mut sum = || Some(u128::from_be_bytes(reader.fixed(16)?.try_into().ok()?));
         Some(Self {
             elements: SetDigest { count: elements, sum: sum()? },
@@ -116,7 +117,8 @@ impl Fingerprint {
     fn change(&mut self, tree: Tree, key: &PinKey, block: &[u8; 32], sign: i64) {
         let index = Self::bucket_of(key.as_bytes());
         self.changed.insert(index);
-        let (bucket, hash) = (&mut self.buckets[usize::from(index)], member(tree, key.as_bytes(), block));
+        let bucket = &mut self.buckets[usize::from(index)];
+        let hash = member(tree, key.as_bytes(), block);
         let is_tombstone = tree == Tree::Tombstones;
         (if is_tombstone { &mut bucket.tombstones } else { &mut bucket.elements }).change(hash, sign);
         self.ranges.note(key, usize::from(is_tombstone), hash as u64, sign);
@@ -205,7 +207,8 @@ mod tests {
             .iter()
             .map(|c| PinKey::from_cid(&c.parse().unwrap()))
             .collect();
-        let (mut left, mut right) = (Fingerprint::default(), Fingerprint::default());
+        let mut left = Fingerprint::default();
+        let mut right = Fingerprint::default();
         keys.iter().for_each(|k| left.add_element(k, &[1; 32]));
         keys.iter().rev().for_each(|k| right.add_element(k, &[1; 32]));
         assert_eq!(left.digest(), right.digest());

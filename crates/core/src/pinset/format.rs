@@ -177,11 +177,12 @@ fn keep_surplus_copies(
     batch: &mut Batch,
 ) -> Result<Option<Vec<u8>>, StoreError> {
     let view = store.snapshot()?;
-    let (from, to) =
-        ([TrackedState::RemoteUnpinQueued.number()], [TrackedState::RemoteUnpinError.number() + 1]);
+    let from = [TrackedState::RemoteUnpinQueued.number()];
+    let to = [TrackedState::RemoteUnpinError.number() + 1];
     let page = view.page(Tree::ByStatus, Bound::Included(&from), Bound::Excluded(&to), STEP)?;
     let keys = page.iter().filter_map(|(index, _)| crate::PinKey::from_bytes(index.get(1..)?).ok());
-    let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
+    let mut staged = Staged::new(store.snapshot()?);
+    let mut counters = Counters::load(&*view)?;
     for (index, _) in &page {
         staged.delete(Tree::ByStatus, index.clone());
     }
@@ -208,11 +209,13 @@ fn count_holders(
     after: Option<Vec<u8>>,
     batch: &mut Batch,
 ) -> Result<Option<Vec<u8>>, StoreError> {
-    let (view, is_first) = (store.snapshot()?, after.is_none());
+    let view = store.snapshot()?;
+    let is_first = after.is_none();
     let mut cursor = after.into_iter().fold(Cursor::all(Tree::Pins), Cursor::after);
     let pins = read::decode_pins(cursor.next_page_of(&*view, MAX_PAGE)?);
     let keys = Vec::from_iter(pins.iter().map(crate::Pin::key));
-    let (mut staged, mut counters) = (Staged::new(store.snapshot()?), Counters::load(&*view)?);
+    let mut staged = Staged::new(store.snapshot()?);
+    let mut counters = Counters::load(&*view)?;
     if is_first {
         for counter in [Counter::Everywhere, Counter::Irregular, Counter::Bytes, Counter::Unmeasured] {
             counters.sub(counter, u64::MAX);

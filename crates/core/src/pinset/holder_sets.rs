@@ -52,7 +52,8 @@ impl HolderSet {
     /// # Errors
     /// When the store fails.
     pub fn load_all(view: &dyn Snapshot) -> Result<Vec<(Self, u64)>, StoreError> {
-        let (mut cursor, mut sets) = (Cursor::prefix(Tree::Counters, PREFIX), Vec::new());
+        let mut cursor = Cursor::prefix(Tree::Counters, PREFIX);
+        let mut sets = Vec::new();
         while !cursor.is_done() {
             sets.extend(cursor.next_page_of(view, 1024)?.iter().filter_map(|(_, row)| Self::decode(row)));
         }
@@ -66,7 +67,9 @@ impl HolderSet {
 
     fn decode(row: &[u8]) -> Option<(Self, u64)> {
         let mut row = RowReader::new(row, VERSION)?;
-        let (pins, min, max) = (row.int()?, row.int()?.try_into().ok()?, row.int()?.try_into().ok()?);
+        let pins = row.int()?;
+        let min = row.int()?.try_into().ok()?;
+        let max = row.int()?.try_into().ok()?;
         let mut peers = Vec::new();
         while !row.is_empty() {
             peers.push(PeerId::from_bytes(row.bytes()?).ok()?);

@@ -89,7 +89,8 @@ impl NewlyQueued {
             self.index_all(staged);
         }
         if self.keys.is_empty() {
-            (self.changes, position.indexed) = (0, position.batch);
+            self.changes = 0;
+            position.indexed = position.batch;
         }
     }
 }

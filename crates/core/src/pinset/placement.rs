@@ -33,7 +33,8 @@ pub(crate) fn of_derived(
     requested: Option<&Pin>,
     operation: &Operation,
 ) -> Result<Pin, Rejection> {
-    let (factors, change) = (pin.options.replication, operation.kind.claim());
+    let factors = pin.options.replication;
+    let change = operation.kind.claim();
     let placed = requested.filter(|own| change.is_none() && own.options.replication == factors).or(current);
     (pin.allocations, pin.named) =
         placed.map(|pin| (pin.allocations.clone(), pin.named.clone())).unwrap_or_default();
@@ -47,7 +48,8 @@ pub(crate) fn of_derived(
         }
     }
     let action = change.filter(|change| change.rules >= Rules::V2).map(|change| &change.action);
-    let (mut policy, mut kept) = (factors.policy()?, &pin.allocations[..]);
+    let mut policy = factors.policy()?;
+    let mut kept = &pin.allocations[..];
     if let ReplicationPolicy::Between { min, .. } = &mut policy {
         // Only a new request is refused for a lack of peers. Otherwise the planner adds the missing copies later.
         let needed = match (action, requested) {

@@ -29,7 +29,8 @@ impl Position {
         let row = snapshot.get(Tree::Meta, POSITION)?;
         let read = row.as_deref().and_then(|row| {
             let mut reader = RowReader::new(row, VERSION)?;
-            let (batch, revision) = (reader.int()?, reader.int()?);
+            let batch = reader.int()?;
+            let revision = reader.int()?;
             // Up to format 4 the row ends here, and the index is always complete.
             Some(Self { batch, revision, indexed: reader.int().unwrap_or(batch) })
         });

@@ -59,7 +59,8 @@ pub(super) struct RangeChanges(pub(super) BTreeMap<Vec<u8>, Digests>);
 impl RangeChanges {
     /// Adds a row with `hash` to the digest at `place` in the range of `key`. With `sign` -1, takes it out.
     pub(super) fn note(&mut self, key: &PinKey, place: usize, hash: u64, sign: i64) {
-        let (bytes, sign) = (key.as_bytes(), sign.cast_unsigned());
+        let bytes = key.as_bytes();
+        let sign = sign.cast_unsigned();
         let left_out = usize::from(key.cid().hash().size()).saturating_sub(2);
         let digests = self.0.entry(bytes[..bytes.len() - left_out].to_vec()).or_default();
         digests[place].add(RangeDigest { count: sign, sum: hash.wrapping_mul(sign) });

@@ -59,7 +59,9 @@ pub fn hash(operation: &Operation) -> [u8; 32] {
     };
     let mut pin = |pin: &crate::Pin| {
         let mut requested = pin.clone();
-        (requested.timestamp, requested.created, requested.named) = (None, None, Vec::new());
+        requested.timestamp = None;
+        requested.created = None;
+        requested.named = Vec::new();
         requested.lineage = crate::pin::Lineage::default();
         if let Some(lifetime) = operation.expires_in {
             requested.options.expire_at = None;

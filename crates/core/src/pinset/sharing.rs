@@ -159,7 +159,8 @@ impl Mutation<'_> {
         };
         // It may have been allocated to this peer since the step was decided.
         let may_go = pin.is_everywhere() || pin.is_remote_for(&self.local);
-        let (revision, now) = (self.next_revision(), self.now);
+        let revision = self.next_revision();
+        let now = self.now;
         let row = match (step, old.state) {
             (ShareStep::Take, TrackedState::Remote | TrackedState::Surplus) => {
                 TrackerRow::new(revision, self.lanes.queue(&pin, 0, now), now)

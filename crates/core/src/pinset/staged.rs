@@ -20,7 +20,8 @@ struct Key {
 
 impl From<Vec<u8>> for Key {
     fn from(bytes: Vec<u8>) -> Self {
-        let (mut first, length) = ([0; 16], bytes.len().min(16));
+        let mut first = [0; 16];
+        let length = bytes.len().min(16);
         first[..length].copy_from_slice(&bytes[..length]);
         let first = u128::from_be_bytes(first);
         Self { first: ((first >> 64) as u64, first as u64), bytes }

@@ -41,7 +41,9 @@ fn decode(row: Option<Vec<u8>>) -> Vec<PinKey> {
 /// # Errors
 /// When the store fails.
 pub fn living(view: &dyn Snapshot, key: &PinKey) -> Result<Vec<Pin>, StoreError> {
-    let (mut seen, mut replaced, mut living) = (vec![key.clone()], vec![key.clone()], Vec::new());
+    let mut seen = vec![key.clone()];
+    let mut replaced = vec![key.clone()];
+    let mut living = Vec::new();
     while let Some(key) = replaced.pop() {
         for successor in decode(view.get(Tree::Meta, &row_key(&key))?) {
             if seen.contains(&successor) {

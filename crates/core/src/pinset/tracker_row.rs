@@ -198,7 +198,9 @@ impl TrackerRow {
     #[must_use]
     pub(super) fn after(mut self, old: Option<&Self>) -> Self {
         let Some(old) = old else { return self };
-        (self.size, self.verified, self.is_damaged) = (old.size, old.verified, old.is_damaged);
+        self.size = old.size;
+        self.verified = old.verified;
+        self.is_damaged = old.is_damaged;
         // The tracker looks for damage only before a retry.
         self.attempts = old.is_damaged.into();
         let never_came = old.error.starts_with(INCOMPLETE)
@@ -222,7 +224,8 @@ impl TrackerRow {
     pub fn mark_lost(&mut self) {
         self.state = TrackedState::UnexpectedlyUnpinned;
         self.error = "the item should be pinned but it is not".to_owned();
-        (self.attempts, self.verified) = (0, None);
+        self.attempts = 0;
+        self.verified = None;
     }
 
     /// Encodes the row.
@@ -306,7 +309,9 @@ mod tests {
         let mut row = TrackerRow::new(7, TrackedState::PinError, UnixMillis(1_700_000_000_123));
         row.attempts = 3;
         row.next_attempt = Some(UnixMillis(1_700_000_009_999));
-        (row.size, row.verified, row.is_damaged) = (1 << 40, Some(UnixMillis(5)), true);
+        row.size = 1 << 40;
+        row.verified = Some(UnixMillis(5));
+        row.is_damaged = true;
         row.error = "ü".repeat(600);
         let read = TrackerRow::decode(&row.encode()).unwrap();
         assert_eq!(read.error, "ü".repeat(512));

@@ -159,7 +159,8 @@ impl Mutation<'_> {
     /// When the store fails.
     pub(super) fn transition(&mut self, input: TrackerInput) -> Result<TrackerOutcome, StoreError> {
         let now = self.now;
-        let (key, wanted) = (input.key().clone(), input.revision());
+        let key = input.key().clone();
+        let wanted = input.revision();
         let old = match (self.tracker_row(&key)?, &input) {
             (Some(old), _) => old,
             (None, TrackerInput::FoundRemoved { lineage, .. }) => {
@@ -182,8 +183,12 @@ impl Mutation<'_> {
                 return Ok(self.annotate(&key, &old, row));
             }
             TrackerInput::Damaged { error, .. } if old.state == TrackedState::Pinned => {
-                (row.state, row.error, row.next_attempt) = (TrackedState::PinError, error, Some(now));
-                (row.attempts, row.verified, row.is_damaged) = (1, None, true);
+                row.state = TrackedState::PinError;
+                row.error = error;
+                row.next_attempt = Some(now);
+                row.attempts = 1;
+                row.verified = None;
+                row.is_damaged = true;
             }
             TrackerInput::Damaged { .. } if old.state.is_kept() => {
                 let row = TrackerRow { verified: None, is_damaged: true, ..old.clone() };
@@ -191,8 +196,10 @@ impl Mutation<'_> {
             }
             // Kubo goes on listing a pin whose blocks are damaged. The retry repairs them.
             TrackerInput::Pinned { .. } if old.state.wants_pin() && old.is_damaged => {
-                (row.state, row.error) = (TrackedState::PinError, "this copy is damaged".to_owned());
-                (row.attempts, row.next_attempt) = (old.attempts.saturating_add(1), Some(now));
+                row.state = TrackedState::PinError;
+                row.error = "this copy is damaged".to_owned();
+                row.attempts = old.attempts.saturating_add(1);
+                row.next_attempt = Some(now);
             }
             TrackerInput::Pinned { size, .. } if old.state.wants_pin() => {
                 row.state = TrackedState::Pinned;
@@ -203,7 +210,9 @@ impl Mutation<'_> {
                 TrackedState::RemoteUnpinQueued | TrackedState::RemoteUnpinError => {
                     // A follower would otherwise try again what it has found too large.
                     let size = if self.keeps_share() { old.size } else { 0 };
-                    (row.state, row.size, row.verified) = (TrackedState::Remote, size, None);
+                    row.state = TrackedState::Remote;
+                    row.size = size;
+                    row.verified = None;
                 }
                 _ => {
                     self.forget_tracker(&key, Some(&old))?;

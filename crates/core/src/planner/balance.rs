@@ -111,10 +111,8 @@ impl Balance {
     pub fn offer(&mut self, found: &PinCopies) -> Option<PeerId> {
         let is_settled =
             found.size > 0 && found.pin.allocations.iter().all(|peer| found.is_complete_on(peer));
-        let (giver, taker) = (
-            *self.givers.last()?,
-            self.taker(&found.pin, |peer| found.size_on(peer)).filter(|_| is_settled)?,
-        );
+        let giver = *self.givers.last()?;
+        let taker = self.taker(&found.pin, |peer| found.size_on(peer)).filter(|_| is_settled)?;
         // A pin that has fewer holders than its maximum gains one instead.
         if HolderSet::of(&found.pin).is_some_and(|set| set.peers.len() == set.max) {
             self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(found.size_on(&giver)));
@@ -129,14 +127,16 @@ impl Balance {
         let set = HolderSet::of(pin).filter(|set| !set.is_irregular() && set.peers.contains(giver))?;
         let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
         let crowding = |peer: &PeerId| self.spaces.crowding(&self.spaces.0[peer], &others);
-        let (as_it_is, pass) = (crowding(giver), self.passes.last()?);
+        let as_it_is = crowding(giver);
+        let pass = self.passes.last()?;
         let neighbours = self.neighbours(giver, pass.depth);
         let allowed = Vec::from_iter(neighbours.iter().copied().filter(|peer| crowding(peer) <= as_it_is));
         // If the two means differ, a peer that goes beyond either may have to undo that in a later pass.
         let means = [self.mean(&neighbours), self.mean(&allowed)];
         let share = |peer| size_on(peer) as f64 / self.spaces.0[peer].capacity as f64;
         let suits = |taker, mean: f64| {
-            let (given, taken) = (self.fill(giver) - share(giver), self.fill(taker) + share(taker));
+            let given = self.fill(giver) - share(giver);
+            let taken = self.fill(taker) + share(taker);
             let stay_on_their_sides = given >= mean * (1.0 - TOLERANCE) && taken <= mean * (1.0 + TOLERANCE);
             self.is_uneven(giver, taker, mean)
                 && (stay_on_their_sides || (pass.may_cross && given >= taken * (1.0 - TOLERANCE)))
@@ -151,7 +151,8 @@ impl Balance {
     }
 
     fn is_uneven(&self, giver: &PeerId, taker: &PeerId, mean: f64) -> bool {
-        let (excess, lack) = (self.fill(giver) - mean, mean - self.fill(taker));
+        let excess = self.fill(giver) - mean;
+        let lack = mean - self.fill(taker);
         excess.min(lack) > 0.0 && excess.max(lack) > mean * TOLERANCE
     }
 

@@ -12,7 +12,7 @@ pub struct PlannerConfig {
     pub heals: bool,
     /// A peer that is silent for this long is lost.
     pub grace_period: Duration,
-    /// How long Go peers and older releases are given to repin their share of a silent peer's pins.
+    /// How long Go peers are given to repin their share of a silent peer's pins.
     pub turn_of_others: Duration,
     /// How long a ping is valid.
     pub ping_lifetime: Duration,

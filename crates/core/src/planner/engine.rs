@@ -126,7 +126,8 @@ impl Planner {
         for Move { size, targets, .. } in work.moves.values() {
             targets.iter().for_each(|target| spaces.reserve(target, *size));
         }
-        (work.spaces, work.surveyed) = (spaces, Some(now));
+        work.spaces = spaces;
+        work.surveyed = Some(now);
         if work.is_sweep_due(now) {
             let sweep = work.sweep.insert(Sweep::over(sets, &work.liveness));
             for (peer, (_, some_left)) in &mut work.misfits {
@@ -179,17 +180,16 @@ impl Planner {
                 continue;
             }
             if self.work.rescues.contains(&key) {
-                let (has_failed, extra) = (
-                    matches!(step, Step::Rescue(_) | Step::Stuck(Obstacle::NoSource)),
-                    &mut self.work.extra_rescues,
-                );
+                let has_failed = matches!(step, Step::Rescue(_) | Step::Stuck(Obstacle::NoSource));
+                let extra = &mut self.work.extra_rescues;
                 *extra = if has_failed { *extra / 2 } else { (*extra + 1).min(self.config.max_copies / 2) };
                 self.work.sweep_soon(now);
             }
             let Some(ended) = self.work.end_move(&key) else { continue };
             let done =
                 ended.targets.iter().filter(|peer| found.is_some_and(|found| found.is_complete_on(peer)));
-            let (done, progress) = (done.count() as u64, &mut self.work.progress);
+            let done = done.count() as u64;
+            let progress = &mut self.work.progress;
             progress.copies_done += done;
             progress.bytes_done = progress.bytes_done.saturating_add(ended.size.saturating_mul(done));
             match step {
@@ -243,7 +243,8 @@ impl Planner {
         surveyed: &[PinCopies],
         last: Option<PinKey>,
     ) -> (Vec<Repair>, bool) {
-        let (mut repairs, mut reached) = (Vec::new(), None);
+        let mut repairs = Vec::new();
+        let mut reached = None;
         let handled = surveyed.iter().take_while(|found| {
             let is_handled = match self.work.sweep {
                 Some(_) => self.sweep_pin(now, found, &mut repairs),
@@ -252,7 +253,8 @@ impl Planner {
             reached = is_handled.then(|| found.pin.key()).or(reached.take());
             is_handled
         });
-        let (is_whole, work) = (handled.count() == surveyed.len(), &mut self.work);
+        let is_whole = handled.count() == surveyed.len();
+        let work = &mut self.work;
         if is_whole || reached.is_some() {
             let key = if is_whole { last } else { reached };
             match (&mut work.sweep, &mut work.balance) {
@@ -274,7 +276,8 @@ impl Planner {
     }
 
     fn can_afford(&self, copies: usize, size: u64) -> bool {
-        let (progress, copies) = (&self.work.progress, copies as u64);
+        let progress = &self.work.progress;
+        let copies = copies as u64;
         self.work.moves.is_empty()
             || (progress.copies + copies <= self.config.max_copies
                 && progress.bytes.saturating_add(size.saturating_mul(copies)) <= self.config.max_bytes)
@@ -370,7 +373,8 @@ impl Work {
             if seen.misfits > 0 && seen.state.is_up() {
                 let (count, some_left) = self.misfits.entry(*peer).or_default();
                 if std::mem::replace(count, seen.misfits) != seen.misfits {
-                    (*some_left, is_news) = (true, true);
+                    *some_left = true;
+                    is_news = true;
                     self.sweep.iter_mut().for_each(|sweep| sweep.add_misfits(*peer));
                 }
                 sources.extend(some_left.then_some(Source::Misfits(*peer)));
@@ -384,7 +388,8 @@ impl Work {
                 .difference(&self.sources)
                 .any(|new| !is_own_doing(new) && !matches!(new, Source::Misfits(_)))
         {
-            (self.sweep_due, self.idle_sweeps) = (now, 0);
+            self.sweep_due = now;
+            self.idle_sweeps = 0;
         }
         if !is_rebalancing || liveness != self.liveness {
             self.balance = None;
@@ -395,11 +400,14 @@ impl Work {
         if self.sweep.is_none() && self.moves.is_empty() && self.balance.is_none() {
             let stuck =
                 if sources.is_empty() { Vec::new() } else { std::mem::take(&mut self.progress.stuck) };
-            (self.progress, self.busy_since) = (Progress { stuck, ..Progress::default() }, None);
+            self.progress = Progress { stuck, ..Progress::default() };
+            self.busy_since = None;
         }
         self.last_busy = self.last_busy.max((!self.moves.is_empty()).then_some(now));
         self.progress.busy_for = self.busy_since.map(|since| now.since(since)).unwrap_or_default();
-        (self.liveness, self.sources, self.is_rebalancing) = (liveness, sources, is_rebalancing);
+        self.liveness = liveness;
+        self.sources = sources;
+        self.is_rebalancing = is_rebalancing;
     }
 
     fn is_sweep_due(&self, now: UnixMillis) -> bool {
@@ -418,13 +426,15 @@ impl Work {
     }
 
     fn sweep_soon(&mut self, now: UnixMillis) {
-        (self.sweep_due, self.idle_sweeps) = (self.sweep_due.min(now.plus(SWEEPS.first)), 0);
+        self.sweep_due = self.sweep_due.min(now.plus(SWEEPS.first));
+        self.idle_sweeps = 0;
     }
 
     fn end_sweep_if_done(&mut self, now: UnixMillis) {
         if let Some(sweep) = self.sweep.take_if(|sweep| sweep.place().is_none()) {
             self.idle_sweeps = if sweep.has_acted { 1 } else { self.idle_sweeps + 1 };
-            (self.sweep_due, self.progress.stuck) = (now.plus(SWEEPS.after(self.idle_sweeps)), sweep.stuck);
+            self.sweep_due = now.plus(SWEEPS.after(self.idle_sweeps));
+            self.progress.stuck = sweep.stuck;
         }
     }
 

@@ -29,7 +29,7 @@ pub struct Seen {
     pub is_trusted: bool,
     /// Whether it drains or is retired.
     pub is_leaving: bool,
-    /// Whether it is a Go peer or an older release, which may repin by itself.
+    /// Whether it is a Go peer, which may repin by itself.
     pub is_foreign: bool,
     /// Its offer to plan.
     pub candidacy: Option<Candidacy>,

@@ -15,7 +15,7 @@ pub struct PeerSpace {
     pub capacity: u64,
     /// Bytes that it can still store.
     pub free: u64,
-    /// The bytes that its pins take; `None` for a Go peer or an older release.
+    /// The bytes that its pins take; `None` for a Go peer.
     pub held: Option<u64>,
     /// Whether `held` still lacks the sizes of more than a few pins.
     pub is_measuring: bool,

@@ -84,7 +84,8 @@ pub(super) struct Rule<'a> {
 impl Rule<'_> {
     pub(super) fn next_step(&self, found: &PinCopies) -> Step {
         let Some(HolderSet { min, max, .. }) = HolderSet::of(&found.pin) else { return Step::Rest };
-        let (liveness, copy) = (|peer| self.liveness.of(peer), |peer| found.copies.get(peer).copied());
+        let liveness = |peer| self.liveness.of(peer);
+        let copy = |peer| found.copies.get(peer).copied();
         let has_source = found.copies.keys().any(|peer| found.is_complete_on(peer));
         let is_unfit = |peer| match copy(peer) {
             Some(CopyState::NoRoom) => true,
@@ -92,7 +93,8 @@ impl Rule<'_> {
             Some(CopyState::Fetching | CopyState::NotFetched { .. }) => self.reaches_no_source(found, peer),
             _ => false,
         };
-        let (mut keepers, mut others) = (Vec::new(), Vec::new());
+        let mut keepers = Vec::new();
+        let mut others = Vec::new();
         for peer in &found.pin.allocations {
             if !keepers.contains(peer) && !others.contains(peer) {
                 let keeps = keepers.len() < max && liveness(peer).keeps_pins() && !is_unfit(peer);

@@ -115,7 +115,8 @@ pub trait ContentBlocks: Send + Sync + 'static {
     /// Reads the first few of `cids`, in order. It stops before one that is not stored, and once it has `bytes`.
     fn get_blocks(&self, cids: Vec<LongCid>, bytes: usize) -> BoxFuture<'_, Result<Vec<Bytes>, IpfsError>> {
         Box::pin(async move {
-            let (mut blocks, mut cids) = (Vec::new(), cids.into_iter());
+            let mut blocks = Vec::new();
+            let mut cids = cids.into_iter();
             while blocks.iter().map(Bytes::len).sum::<usize>() < bytes
                 && let Some(cid) = cids.next()
                 && let Some(block) = self.get_block(cid).await?

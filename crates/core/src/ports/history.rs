@@ -110,7 +110,7 @@ pub trait History: Send + Sync + 'static {
 /// Why a peer holds up the pruning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HoldUp {
-    /// It runs Go IPFS Cluster or an earlier release, which can only replay blocks.
+    /// It runs Go IPFS Cluster, which can only replay blocks.
     NeedsHistory,
     /// It is trusted, and does not answer.
     Away,
@@ -123,7 +123,7 @@ impl HoldUp {
     pub fn explanation(self) -> &'static str {
         match self {
             Self::NeedsHistory => {
-                "needs the whole history, because it runs Go IPFS Cluster or an earlier release: upgrade it, or remove \
+                "needs the whole history, because it runs Go IPFS Cluster: migrate it, or remove \
                  it with `peers rm --forget`"
             }
             Self::Away => {

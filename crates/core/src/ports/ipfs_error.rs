@@ -195,7 +195,8 @@ fn advice_on_unclaimed(bytes: u64) -> String {
 impl IpfsError {
     /// Converts an RPC error of the daemon, which reports a full disk only in its `message`.
     pub fn from_daemon(path: String, status: u16, message: String) -> Self {
-        let (is_full, error) = (says_no_room(&message), Self::Api { path, status, message });
+        let is_full = says_no_room(&message);
+        let error = Self::Api { path, status, message };
         if is_full { Self::DiskFull { cause: error.to_string() } } else { error }
     }
 
@@ -247,7 +248,7 @@ impl IpfsError {
 }
 
 /// Like [`IpfsError::is_no_room`], for an error that has come as text, as in a pin's status. Each such error of this release
-/// begins with the first phrase. The others are `ENOSPC`, `EDQUOT` and `EROFS` as Kubo, Go peers and older releases print them.
+/// begins with the first phrase. The others are `ENOSPC`, `EDQUOT` and `EROFS` as Kubo and Go peers print them.
 pub fn says_no_room(error: &str) -> bool {
     let error = error.to_ascii_lowercase();
     [

@@ -7,7 +7,7 @@ use super::{
     peer_info::PeerInfo,
     pin_status::LocalPinStatus,
 };
-use crate::{Cid, Pin, PinKey, StatusFilter, planner::Progress, tables::Rows};
+use crate::{Cid, Pin, PinKey, StatusFilter, planner::Progress};
 use libp2p_identity::PeerId;
 use std::{sync::Arc, time::Duration};
 
@@ -140,19 +140,15 @@ pub trait PeerCalls: Send + Sync + 'static {
     ) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
     /// Returns the status of each of `keys`, in the same order. The pins in the statuses have only their CIDs, and the
-    /// IPFS daemon is not asked. Go peers and older releases do not support this.
+    /// IPFS daemon is not asked. Go peers do not support this.
     fn statuses_of(&self, keys: Vec<PinKey>) -> BoxStream<'static, Result<Vec<LocalPinStatus>, CallError>>;
 
-    /// `PinTracker.Confirm`: asks which of `keys` the peer confirms. Go peers and older releases do not support this.
+    /// `PinTracker.Confirm`: asks which of `keys` the peer confirms. Go peers do not support this.
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>>;
 
     /// `Cluster.Holdings`: returns what the peer holds, and has it measure the pins whose size it does not know. Go peers
-    /// and older releases do not support this.
+    /// do not support this.
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>>;
-
-    /// `Cluster.ExchangeFacts`: how a peer of 0.3.0 compares its tables. Sends all rows of the caller `from`, and returns all
-    /// of the peer.
-    fn exchange_facts(&self, from: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>>;
 
     /// `PinTracker.Recover` and `Cluster.RecoverLocal`: retries the failed pin or unpin of one CID.
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>>;
@@ -170,12 +166,11 @@ pub trait PeerCalls: Send + Sync + 'static {
     /// `IPFSConnector.RepoStat`: returns the size of the IPFS daemon's repository.
     fn repo_stat(&self) -> BoxFuture<'_, Result<RepoStat, CallError>>;
 
-    /// `Upload.Session`, or `IPFSConnector.BlockStream` if the peer lacks that: stores blocks on the IPFS daemon. There is
+    /// `Upload.Session`, or `IPFSConnector.BlockStream` for a Go peer: stores blocks on the IPFS daemon. There is
     /// no deadline as long as the call makes progress.
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> BoxFuture<'_, Result<(), CallError>>;
 
-    /// `Upload.Abandon`: says that no pin will follow the newest upload whose last root is `root`. Go peers and versions
-    /// before 0.4.0 lack it.
+    /// `Upload.Abandon`: says that no pin will follow the newest upload whose last root is `root`. Go peers lack it.
     fn abandon_upload(&self, _root: Cid) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(std::future::ready(Err(CallError::Refused { method: "Upload.Abandon" })))
     }
@@ -190,7 +185,7 @@ pub trait PeerCalls: Send + Sync + 'static {
     fn exchange_heads(&self, from: PeerId, payload: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>>;
 
     /// `Crdt.Reconcile`: answers a question of the caller `from` about the state of the Merkle-CRDT
-    /// (internals/wire-protocol.md#reconciliation). Go peers and older releases lack it.
+    /// (internals/wire-protocol.md#reconciliation). Go peers lack it.
     fn reconcile(&self, _from: PeerId, _question: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, CallError>> {
         Box::pin(std::future::ready(Err(CallError::Refused { method: "Crdt.Reconcile" })))
     }

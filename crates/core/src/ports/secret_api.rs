@@ -33,13 +33,22 @@ pub struct SecretStatus {
     pub notes: Vec<String>,
 }
 
+/// How to rotate the secret.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RotateOptions {
+    /// Gives the new secret to everybody who has the old one.
+    pub with_followers: bool,
+    /// Rotates although a silent writer may still run, and trust the old secret.
+    pub force: bool,
+}
+
 /// Rotates the cluster secret.
 pub trait SecretApi: Send + Sync + 'static {
     /// Asks the recipients of the last rotation.
     fn status(&self) -> Answer<'_, SecretStatus>;
 
     /// Makes a new secret, and waits some seconds for the running recipients. The peers finish the rotation by themselves.
-    fn rotate(&self, with_followers: bool) -> Answer<'_, SecretStatus>;
+    fn rotate(&self, options: RotateOptions) -> Answer<'_, SecretStatus>;
 
     /// Has all peers stop accepting the replaced secrets. Without `force`, all recipients must have the new one.
     fn retire(&self, force: bool) -> Answer<'_, SecretStatus>;

@@ -116,7 +116,8 @@ pub fn revive(
     (local, now): (PeerId, UnixMillis),
     random: fn() -> u64,
 ) -> Result<(), StoreError> {
-    let (view, mut writes) = (store.snapshot()?, Vec::new());
+    let view = store.snapshot()?;
+    let mut writes = Vec::new();
     for record in records.iter().filter(|it| it.is_live()) {
         let Some(root) = record.root else { continue };
         let known = read::of_root(&*view, &PinKey::from_cid(&root))?;

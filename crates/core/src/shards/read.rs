@@ -37,8 +37,8 @@ pub fn by_id(view: &dyn Snapshot, id: u64) -> Result<Option<Record>, StoreError>
 
 /// Reads all records.
 pub fn all(view: &dyn Snapshot) -> Result<Vec<Record>, StoreError> {
-    let (mut cursor, mut all) =
-        (Cursor::prefix(Tree::Tables, ShardRecords::SPEC.prefix.as_bytes()), Vec::new());
+    let mut cursor = Cursor::prefix(Tree::Tables, ShardRecords::SPEC.prefix.as_bytes());
+    let mut all = Vec::new();
     while !cursor.is_done() {
         let page = cursor.next_page_of(view, MAX_PAGE)?;
         all.extend(page.iter().filter_map(stored::typed::<ShardRecords>).map(|(_, record)| record));

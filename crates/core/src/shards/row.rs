@@ -33,11 +33,16 @@ impl Row for Record {
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut row, cid) = (RowReader::new(bytes, VERSION)?, |bytes: &[u8]| Cid::try_from(bytes).ok());
+        let mut row = RowReader::new(bytes, VERSION)?;
+        let cid = |bytes: &[u8]| Cid::try_from(bytes).ok();
         let state = *State::ALL.get(usize::from(row.byte()?))?;
-        let (changed, is_settled, id) = (UnixMillis(row.int()?), row.byte()? != 0, row.int()?);
-        let (created, worker) = (UnixMillis(row.int()?), PeerId::from_bytes(row.bytes()?).ok()?);
-        let (problem, root) = (str::from_utf8(row.bytes()?).ok()?.to_owned(), cid(row.bytes()?));
+        let changed = UnixMillis(row.int()?);
+        let is_settled = row.byte()? != 0;
+        let id = row.int()?;
+        let created = UnixMillis(row.int()?);
+        let worker = PeerId::from_bytes(row.bytes()?).ok()?;
+        let problem = str::from_utf8(row.bytes()?).ok()?.to_owned();
+        let root = cid(row.bytes()?);
         let layout = match row.byte()? {
             0 => None,
             _ => Some(Layout {

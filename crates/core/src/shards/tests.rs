@@ -76,7 +76,8 @@ fn merged(records: &[&Record]) -> Record {
 #[test]
 fn an_end_takes_only_the_edits_that_it_has_seen_whatever_the_clocks_say() {
     let record = complete();
-    let (early, late) = (renamed(&record, "early", 2000), renamed(&record, "late", 3000));
+    let early = renamed(&record, "early", 2000);
+    let late = renamed(&record, "late", 3000);
     assert_eq!(merged(&[&record, &early, &late]).options.name, "late");
     for state in [State::Removed, State::Replaced] {
         let unaware = ended(&late, state, 9000);

@@ -19,9 +19,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Reports each mismatch with its tree and, for a digest, its key: the names of guarded rows must not reach a log.
 pub(crate) fn check(staged: &Staged, mut report: impl FnMut(Tree, &[u8], &str)) -> Result<(), StoreError> {
     // Several rows share an entry that says what is due.
-    let (view, mut shared) = (staged.committed(), BTreeSet::new());
-    let (mut digests, mut entries) = (BTreeMap::<_, RangeDigest>::new(), 0_i64);
-    let (mut cursor, mut recount) = (Cursor::all(Tree::Tables), Recount::default());
+    let view = staged.committed();
+    let mut shared = BTreeSet::new();
+    let mut digests = BTreeMap::<_, RangeDigest>::new();
+    let mut entries = 0_i64;
+    let mut cursor = Cursor::all(Tree::Tables);
+    let mut recount = Recount::default();
     while !cursor.is_done() {
         for row in cursor.next_page_of(view, MAX_PAGE)? {
             if !is_sound(&row) {
@@ -105,8 +108,8 @@ struct Recount {
 impl Recount {
     fn add(&mut self, claim: Claim) {
         self.own.retain(|last| last.owner == claim.owner && last.pin.cid == claim.pin.cid);
-        let (counts, before) =
-            (self.counts.entry(Counts::key(&claim.owner)).or_default(), Counts::of(&self.own));
+        let counts = self.counts.entry(Counts::key(&claim.owner)).or_default();
+        let before = Counts::of(&self.own);
         self.own.push(claim);
         *counts = counts.replace(before, Counts::of(&self.own));
     }

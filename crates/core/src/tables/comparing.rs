@@ -167,9 +167,10 @@ impl Answer {
     /// Decodes an answer; `None` if it is malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let mut from = RowReader::new(bytes, VERSION)?;
-        let (gives_guarded, digest) = (from.byte()? != 0, read_digest(&mut from)?);
-        let (source, mut findings) =
-            (Source { gives_guarded, digest, floors: read_floors(&mut from)? }, Vec::new());
+        let gives_guarded = from.byte()? != 0;
+        let digest = read_digest(&mut from)?;
+        let source = Source { gives_guarded, digest, floors: read_floors(&mut from)? };
+        let mut findings = Vec::new();
         while !from.is_empty() && findings.len() < ASKED_AT_ONCE {
             findings.push(match from.byte()? {
                 0 => Finding::Nothing,
@@ -247,7 +248,8 @@ impl Comparison {
         }
         // Only now do we have all rows below its floors.
         if let Some(source) = self.source.as_ref().filter(|_| self.has_steady_floors) {
-            let (mut ours, taken) = (stored::floors(view)?, self.scope.audiences(self.takes_guarded));
+            let mut ours = stored::floors(view)?;
+            let taken = self.scope.audiences(self.takes_guarded);
             self.found.floors = source.floors.clone();
             self.found.floors.retain(|table, floor| {
                 Spec::of(table).is_some_and(|spec| taken.contains(&spec.audience))
@@ -283,7 +285,8 @@ impl Comparison {
         theirs: Rows,
         their_floors: &Floors,
     ) -> Result<(), StoreError> {
-        let (ours, our_floors) = (stored::rows_in(view, bucket)?, stored::floors(view)?);
+        let ours = stored::rows_in(view, bucket)?;
+        let our_floors = stored::floors(view)?;
         self.has_differed = true;
         self.found.gone.0.extend(gone(&ours, &theirs, their_floors).0);
         self.found.rows.0.extend(news(&theirs, &ours, &our_floors).0);

@@ -4,17 +4,17 @@ use super::{Audience, Restriction, Row, SealKeys, Spec, Table, Tombstones, Versi
 use crate::{
     PeerId, UnixMillis,
     access::Grant,
-    capability::Capability,
     claims::{self, Claim, Owner},
     keyring::{self, Rotation},
     naming::{self, Assignment, KeptRecord, Name},
+    release::Release,
     shards,
     tenant::{self, DailyUsage, Tenant},
 };
 use crdts::CvRDT;
 
 macro_rules! tables {
-    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path, $capability:ident;)*) => {
+    ($($(#[$doc:meta])* $name:ident $prefix:literal: $key:ty => $row:ty, $audience:ident, $tombstones:ident, $merge:path, $needs:ident;)*) => {
         $(
             $(#[$doc])*
             #[derive(Debug)]
@@ -28,7 +28,7 @@ macro_rules! tables {
                     audience: Audience::$audience,
                     tombstones: Tombstones::$tombstones,
                     merge: $merge,
-                    capability: Capability::$capability,
+                    needs: Release::$needs,
                 };
             }
         )*
@@ -38,58 +38,58 @@ macro_rules! tables {
     };
 }
 
-// A new table gets a new capability, so that the older features go on during an upgrade.
+// A new table needs the release that brings it. The first ones need none, so that a writer that is too old can be removed.
 tables! {
     /// The peers whose pins are to move to others.
-    Drains "drains/": PeerId => (), Open, Kept, later_wins, Facts;
+    Drains "drains/": PeerId => (), Open, Kept, later_wins, Earlier;
     /// The peers that are learners of Raft only because they drain.
-    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins, Facts;
+    VoteSuspended "vote-suspended/": PeerId => (), Open, Kept, later_wins, Earlier;
     /// The peers that were removed with `peers rm --forget`. Nobody trusts them, whatever else says so.
-    Retired "retired/": PeerId => (), Open, Kept, later_wins, Facts;
+    Retired "retired/": PeerId => (), Open, Kept, later_wins, Earlier;
     /// The peers that are followers although they are trusted, so that nobody waits for their changes.
-    Follows "follows/": PeerId => (), Open, Kept, later_wins, Facts;
+    Follows "follows/": PeerId => (), Open, Kept, later_wins, Earlier;
     /// The peers that are trusted, even if `trusted_peers` does not name them.
-    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins, Facts;
+    Trusted "trusted/": PeerId => Voucher, Open, Kept, later_wins, Earlier;
     /// In `trusted_peers`, `*` stands only for the peers in [`Trusted`].
-    OnlyListedTrusted "only-listed-trusted": () => Restriction, Open, Kept, later_wins, Facts;
+    OnlyListedTrusted "only-listed-trusted": () => Restriction, Open, Kept, later_wins, Earlier;
     /// The planner is to change nothing.
-    Paused "paused": () => (), Open, Kept, later_wins, Facts;
+    Paused "paused": () => (), Open, Kept, later_wins, Earlier;
     /// The planner is to even out the fill of the peers.
-    Rebalancing "rebalancing": () => (), Open, Kept, later_wins, Facts;
+    Rebalancing "rebalancing": () => (), Open, Kept, later_wins, Earlier;
     /// The tokens, by name.
-    Tokens "token/": String => Grant, Guarded, Dropped, later_wins, Facts;
+    Tokens "token/": String => Grant, Guarded, Dropped, later_wins, Earlier;
     /// When each invitation ends, by the hash of its pass.
-    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins, Facts;
+    Invitations "pass/": String => UnixMillis, Guarded, Dropped, later_wins, Earlier;
     /// The keys with which each peer seals rows into its blocks.
-    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins, Claims;
+    Seals "seal/": PeerId => SealKeys, Guarded, Kept, later_wins, V0_6;
     /// Who wants a pin kept, by CID, owner and request.
-    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge, Claims;
+    Claims "claim/": String => Claim, WithPins, Dropped, claims::merge, V0_6;
     /// The tenants, also removed ones.
-    Tenants "tenant/": Owner => Tenant, Guarded, Kept, tenant::merge, Claims;
+    Tenants "tenant/": Owner => Tenant, Guarded, Kept, tenant::merge, V0_6;
     /// What each tenant has used, by tenant and day.
-    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins, Claims;
+    UsageDays "usage/": String => DailyUsage, WithPins, Kept, later_wins, V0_6;
     /// The names that are published or followed, with their private keys, by owner, label and public key.
-    Names "name/": String => Name, WithPins, Kept, naming::merge, Names;
+    Names "name/": String => Name, WithPins, Kept, naming::merge, V0_6;
     /// The IPNS records that the gateways serve, by key and sequence number.
-    Records "record/": String => KeptRecord, Public, Dropped, later_wins, Names;
+    Records "record/": String => KeptRecord, Public, Dropped, later_wins, V0_6;
     /// The domains under which the gateways serve names.
-    Domains "domain/": String => Assignment, Open, Kept, later_wins, Names;
+    Domains "domain/": String => Assignment, Open, Kept, later_wins, V0_6;
     /// Whether `followers open` has made the copies of followers extra.
-    Collaborative "collaborative": () => (), Open, Kept, later_wins, Volunteers;
+    Collaborative "collaborative": () => (), Open, Kept, later_wins, V0_6;
     /// The blocks that are taken down, by double hash.
-    Denied "denied/": String => (), Open, Kept, later_wins, Takedowns;
+    Denied "denied/": String => (), Open, Kept, later_wins, V0_6;
     /// Their CIDs and the reasons, by the same key.
-    DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, Takedowns;
+    DenyReasons "deny-reason/": String => crate::takedown::Takedown, Guarded, Kept, later_wins, V0_6;
     /// The newest rotation of the cluster secret. The secret itself is in no table.
-    SecretRotation "secret-rotation": () => Rotation, Open, Kept, keyring::merge, Rotation;
+    SecretRotation "secret-rotation": () => Rotation, Open, Kept, keyring::merge, V0_6;
     /// The replication factors of pins that set none, in place of each peer's own setting.
-    DefaultReplication "default-replication": () => crate::ReplicationFactors, Open, Kept, later_wins, Settings;
+    DefaultReplication "default-replication": () => crate::ReplicationFactors, Open, Kept, later_wins, V0_6;
     /// The `repin_grace_period` of all peers.
-    GracePeriod "grace-period": () => std::time::Duration, Open, Kept, later_wins, Settings;
+    GracePeriod "grace-period": () => std::time::Duration, Open, Kept, later_wins, V0_6;
     /// Whether there has ever been a sharded root. Until then, no request looks for one.
-    UsesShards "uses-shards": () => (), Open, Kept, later_wins, Shards;
+    UsesShards "uses-shards": () => (), Open, Kept, later_wins, V0_6;
     /// The sharded roots and the unfinished uploads of such, by a random ID.
-    ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, Shards;
+    ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, V0_6;
 }
 
 /// The version with the greater time and author wins.

@@ -40,7 +40,8 @@ impl Floor {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut from, mut floor) = (RowReader::new(bytes, VERSION)?, BTreeMap::new());
+        let mut from = RowReader::new(bytes, VERSION)?;
+        let mut floor = BTreeMap::new();
         while !from.is_empty() {
             floor.insert(PeerId::from_bytes(from.bytes()?).ok()?, from.int()?);
         }
@@ -58,7 +59,8 @@ pub(super) fn write_floors(to: RowWriter, floors: &Floors) -> RowWriter {
 pub(super) fn read_floors(from: &mut RowReader<'_>) -> Option<Floors> {
     let mut floors = Floors::new();
     for _ in 0..from.int()? {
-        let (prefix, floor) = (from.bytes()?, Floor::decode(from.bytes()?)?);
+        let prefix = from.bytes()?;
+        let floor = Floor::decode(from.bytes()?)?;
         floors.extend(
             dropping().find(|spec| spec.prefix.as_bytes() == prefix).map(|spec| (spec.prefix, floor)),
         );

@@ -3,7 +3,6 @@
 use super::{Audience, Key, Row, Spec, Table};
 use crate::{
     PeerId,
-    capability::Capability,
     pinset::{RowReader, RowWriter},
 };
 use crdts::LWWReg;
@@ -161,13 +160,6 @@ impl Rows {
         self.0.keys().any(|name| Spec::of(name).is_some_and(|spec| spec.audience == audience))
     }
 
-    /// Leaves out the tables that 0.3.0 does not know.
-    #[must_use]
-    pub fn known_to_0_3(mut self) -> Self {
-        self.0.retain(|name, _| Spec::of(name).is_some_and(|spec| spec.capability == Capability::Facts));
-        self
-    }
-
     /// Returns whether merging `other` would change nothing.
     pub fn includes(&self, other: &Self) -> bool {
         other.0.iter().all(|(name, theirs)| merged(name, self.0.get(name), theirs).is_none())
@@ -194,7 +186,8 @@ impl Rows {
 
     /// Decodes rows; `None` if they are malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut from, mut rows) = (RowReader::new(bytes, VERSION)?, BTreeMap::new());
+        let mut from = RowReader::new(bytes, VERSION)?;
+        let mut rows = BTreeMap::new();
         while !from.is_empty() {
             rows.insert(std::str::from_utf8(from.bytes()?).ok()?.to_owned(), read_version(&mut from)?);
         }
@@ -208,7 +201,8 @@ pub(super) fn live<T: Table>(version: &Version) -> Option<T::Row> {
 
 /// Returns what replaces `ours` when it meets `theirs`; `None` if it stays, or the table is unknown.
 pub(super) fn merged(name: &str, ours: Option<&Version>, theirs: &Version) -> Option<Version> {
-    let (spec, mut merged) = (Spec::of(name)?, ours.unwrap_or(theirs).clone());
+    let spec = Spec::of(name)?;
+    let mut merged = ours.unwrap_or(theirs).clone();
     (spec.merge)(&mut merged, theirs.clone());
     (Some(&merged) != ours).then_some(merged)
 }

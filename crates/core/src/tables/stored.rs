@@ -3,7 +3,7 @@
 
 use super::{
     ALL, Audience, Claims, Floor, Floors, Rows, Spec, Table, Tombstones, Version, Write,
-    floor::{dropping, is_covered},
+    floor::dropping,
     rows::{VERSION, decode_version as decode, live, name_of, write_version},
     staged_version,
 };
@@ -18,7 +18,7 @@ use crate::{
 use sha2::{Digest as _, Sha256};
 use std::{collections::BTreeSet, ops::Bound};
 
-/// Key of the row in [`Tree::Requests`] in which 0.3.0 keeps all tables. Its snapshots for Raft have it too.
+/// Key of the row in [`Tree::Requests`] in which store format 8 keeps all tables.
 pub const FACTS_OF_0_3: &[u8] = b"facts";
 
 /// The key of a floor is this, then the prefix of its table.
@@ -91,7 +91,8 @@ pub(super) struct Indexed {
 
 impl Indexed {
     pub(super) fn of(name: &str, version: &Version) -> Option<Self> {
-        let (spec, [first, second, ..]) = (Spec::of(name)?, hash(name.as_bytes()).to_be_bytes());
+        let spec = Spec::of(name)?;
+        let [first, second, ..] = hash(name.as_bytes()).to_be_bytes();
         let bucket = [spec.audience as u8, first, second];
         let mut keys = vec![[&[BY_BUCKET], &bucket[..], name.as_bytes()].concat()];
         if version.val.is_empty() && spec.tombstones == Tombstones::Dropped {
@@ -288,7 +289,8 @@ pub(super) fn drop_tombstones(staged: &mut Staged, spec: &Spec, floor: &Floor) -
 /// # Errors
 /// When the store fails.
 pub fn due_floors(view: &dyn Snapshot, limit: UnixMillis, peers: &[PeerId]) -> Result<Floors, StoreError> {
-    let (mut due, mut floors) = (Floors::new(), floors(view)?);
+    let mut due = Floors::new();
+    let mut floors = floors(view)?;
     for spec in dropping() {
         let prefix = tombstones_of(spec);
         let oldest = view.prefix(Tree::TableIndex, &prefix, DROPPED_AT_ONCE)?;
@@ -315,7 +317,8 @@ pub fn stamp(
     author: PeerId,
     now: UnixMillis,
 ) -> Result<Rows, StoreError> {
-    let (floors, mut rows) = (floors(view)?, Rows::default());
+    let floors = floors(view)?;
+    let mut rows = Rows::default();
     for Write { name, value } in writes {
         let mut latest = version(view, &name)?.map_or(0, |version| version.marker.0);
         if let Some(spec) = Spec::of(&name) {
@@ -387,8 +390,8 @@ fn rows_of(view: &dyn Snapshot, tables: impl Iterator<Item = &'static Spec>) -> 
 }
 
 pub(super) fn rows_in(view: &dyn Snapshot, bucket: &[u8]) -> Result<Rows, StoreError> {
-    let (mut cursor, mut rows) =
-        (Cursor::prefix(Tree::TableIndex, &[&[BY_BUCKET], bucket].concat()), Rows::default());
+    let mut cursor = Cursor::prefix(Tree::TableIndex, &[&[BY_BUCKET], bucket].concat());
+    let mut rows = Rows::default();
     while !cursor.is_done() {
         for (key, _) in cursor.next_page_of(view, MAX_PAGE)? {
             let name = String::from_utf8_lossy(key.get(1 + DEPTH..).unwrap_or_default());
@@ -422,28 +425,6 @@ pub fn summary(view: &dyn Snapshot, audience: Audience) -> Result<u64, StoreErro
         whole = whole.bytes(&view.get(Tree::Tables, &floor_key(spec))?.unwrap_or_default());
     }
     Ok(hash(&whole.finish()))
-}
-
-/// Adds to `reply` a tombstone for each row that a peer of 0.3.0 `has` and that was deleted. That release gave guarded rows to
-/// every peer and knows no floor, so it would go on honouring them.
-///
-/// # Errors
-/// When the store fails.
-pub fn add_deletions_for_0_3(view: &dyn Snapshot, has: &Rows, reply: &mut Rows) -> Result<(), StoreError> {
-    let floors = floors(view)?;
-    for (name, theirs) in has.iter().filter(|(_, theirs)| !theirs.val.is_empty()) {
-        let (time, author) = theirs.marker;
-        let made_up = || Version { val: Vec::new(), marker: (time.saturating_add(1), author) };
-        let ours = version(view, name)?.or_else(|| is_covered(&floors, name, theirs).then(made_up));
-        // The name may have been given to a new row since.
-        if let Some(ours) = ours.filter(|ours| ours.marker > theirs.marker) {
-            reply
-                .0
-                .entry(name.to_owned())
-                .or_insert_with(|| if ours.val.is_empty() { ours } else { made_up() });
-        }
-    }
-    Ok(())
 }
 
 pub(super) fn facts_of_0_3(view: &dyn Snapshot) -> Result<Option<Rows>, StoreError> {

@@ -135,8 +135,10 @@ mod tests {
 
     #[test]
     fn a_voucher_counts_only_for_its_peer_and_from_a_trusted_signer() {
-        let (inviter, [invited, other]) = (Keypair::generate_ed25519(), [(); 2].map(|()| PeerId::random()));
-        let (signer, voucher) = (inviter.public().to_peer_id(), Voucher::new(&invited, &inviter));
+        let inviter = Keypair::generate_ed25519();
+        let [invited, other] = [(); 2].map(|()| PeerId::random());
+        let signer = inviter.public().to_peer_id();
+        let voucher = Voucher::new(&invited, &inviter);
         let proven = |peer, voucher: &Voucher, trusted: PeerId| {
             let version = Version { val: voucher.encode(), marker: (1, signer) };
             let rows = Rows::from_iter([(name_of::<Trusted>(&peer), version)]);

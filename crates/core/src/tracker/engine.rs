@@ -204,7 +204,8 @@ impl Tracker {
             let request = read::untagged_pin(view, &key)?;
             if request.is_some_and(|request| pin.status.satisfies(request.depth)) {
                 self.settling.insert(key.clone());
-                let (revision, size) = (row.revision, 0);
+                let revision = row.revision;
+                let size = 0;
                 commands.push(TrackerCommand::Transition(TrackerInput::Pinned { key, revision, size }));
             }
         }

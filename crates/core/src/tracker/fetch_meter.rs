@@ -47,12 +47,14 @@ impl FetchMeter {
         let before = (self.blocks, self.bytes.unwrap_or(0));
         // The report's own counts stand still while a resumed pin has fetched less than it found stored.
         if let Some(block) = &progress.fetched {
-            (self.blocks, self.bytes) = (before.0 + 1, Some(before.1 + block.size));
+            self.blocks = before.0 + 1;
+            self.bytes = Some(before.1 + block.size);
             self.sources.retain(|(source, at)| *source != block.source && now.since(*at) < SOURCE_TTL);
             self.sources.truncate(MAX_SOURCES - 1);
             self.sources.insert(0, (block.source.clone(), now));
         }
-        (self.blocks, self.bytes) = (self.blocks.max(progress.blocks), self.bytes.max(progress.bytes));
+        self.blocks = self.blocks.max(progress.blocks);
+        self.bytes = self.bytes.max(progress.bytes);
         if (self.blocks, self.bytes.unwrap_or(0)) == before {
             return;
         }
@@ -99,7 +101,8 @@ mod tests {
 
     #[test]
     fn a_resumed_fetch_counts_on_from_what_is_stored_and_a_stall_shows() {
-        let (mut meter, second) = (FetchMeter::new(UnixMillis(0)), |count: u64| UnixMillis(count * 1000));
+        let mut meter = FetchMeter::new(UnixMillis(0));
+        let second = |count: u64| UnixMillis(count * 1000);
         meter.total = Some(20_000);
         meter.note(&PinProgress { blocks: 9, bytes: Some(9000), ..PinProgress::default() }, second(0));
         (1..=20).for_each(|at| meter.note(&fetched("first", 100), second(at)));

@@ -32,7 +32,8 @@ pub struct InFlightPin {
 impl InFlightPin {
     /// Describes a request that starts `now`.
     pub fn new(action: Action, revision: u64, now: UnixMillis) -> Self {
-        let (progress, meter) = (PinProgress::default(), FetchMeter::new(now));
+        let progress = PinProgress::default();
+        let meter = FetchMeter::new(now);
         Self { action, revision, since: now, progress, meter, is_pinned: false }
     }
 

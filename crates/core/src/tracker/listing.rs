@@ -68,7 +68,8 @@ impl Listing {
         if self.began.is_some() || now < self.not_before || !is_worth_it || is_too_soon {
             return false;
         }
-        (self.queued, self.began) = (0, Some(now));
+        self.queued = 0;
+        self.began = Some(now);
         true
     }
 
@@ -106,7 +107,9 @@ mod tests {
     #[test]
     fn arriving_pins_cause_few_listings_unless_the_daemon_has_them() {
         let listings = |is_held: bool| {
-            let (mut listing, mut waiting, mut ticks) = (Listing::new(1000), 0, Vec::new());
+            let mut listing = Listing::new(1000);
+            let mut waiting = 0;
+            let mut ticks = Vec::new();
             for tick in 1..=105 {
                 if tick <= 100 {
                     (0..2000).for_each(|_| listing.on_queued());

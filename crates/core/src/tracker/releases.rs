@@ -79,17 +79,21 @@ impl Releases {
             return Ok(None);
         }
         let pass = self.pass.get_or_insert_with(|| {
-            (self.left, self.idle_passes) = (0, self.idle_passes.saturating_add(1));
-            let (from, to) = (TrackedState::Surplus.number(), TrackedState::Replaced.number() + 1);
+            self.left = 0;
+            self.idle_passes = self.idle_passes.saturating_add(1);
+            let from = TrackedState::Surplus.number();
+            let to = TrackedState::Replaced.number() + 1;
             Cursor::range(Tree::ByStatus, Bound::Included(vec![from]), Bound::Excluded(vec![to]))
         });
         let page = pass.next_page_of(view, PAGE)?;
         if page.is_empty() {
-            (self.pass, self.ended) = (None, now);
+            self.pass = None;
+            self.ended = now;
             return Ok(None);
         }
         let keys = page.iter().filter_map(|(index, _)| PinKey::from_bytes(index.get(1..)?).ok());
-        let (mut asked, mut questions) = (Vec::new(), Questions::new());
+        let mut asked = Vec::new();
+        let mut questions = Questions::new();
         for tracked in read::tracked_pins(view, keys.collect())? {
             let needs = match tracked.pin {
                 Some(pin) => {

@@ -47,7 +47,8 @@ impl Retries {
             self.after = rows.get(DUE_PAGE - 1).filter(|_| self.goes_round).map(|(key, _)| key.clone());
             self.due =
                 rows.iter().rev().filter_map(|(key, _)| PinKey::from_bytes(key.get(8..)?).ok()).collect();
-            (self.are_more, self.has_started) = (rows.len() == DUE_PAGE, false);
+            self.are_more = rows.len() == DUE_PAGE;
+            self.has_started = false;
         }
         Ok(())
     }

@@ -111,7 +111,8 @@ impl Shares {
     pub(super) fn on_finished(&mut self, key: &PinKey, extra: impl Fn(usize) -> usize) {
         let Some(owner) = self.running.remove(key) else { return };
         if let Some(share) = self.shares.get_mut(&owner) {
-            (share.running, share.extra) = (share.running - 1, extra(share.extra));
+            share.running -= 1;
+            share.extra = extra(share.extra);
         }
         self.forget_if_idle(&owner);
     }

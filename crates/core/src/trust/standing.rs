@@ -38,7 +38,7 @@ impl Standing {
         match self {
             Self::Itself => ("itself", "it is this peer"),
             Self::Configured => ("configured", "trusted_peers or --bootstrap names it"),
-            Self::Invited => ("invited", "it was invited, or vouched for by release 0.5.0 or earlier"),
+            Self::Invited => ("invited", "it was invited, or vouched for by a writer"),
             Self::KnownAtOpening => {
                 ("known-at-opening", "it was a writer when the cluster was opened to followers")
             }

@@ -65,7 +65,8 @@ fn a_list_wins_over_the_opening_but_not_over_an_invitation() {
 
 #[test]
 fn neither_an_empty_nor_an_older_store_widens_trust() {
-    let ([local, known, stranger], disk) = ([(); 3].map(|()| PeerId::random()), Disk(Some(Arc::default())));
+    let [local, known, stranger] = [(); 3].map(|()| PeerId::random());
+    let disk = Disk(Some(Arc::default()));
     let set = start(local, Trust::Everyone, &disk);
     set.follow(&opening(known, local));
     assert!(!set.is_saved() && set.save().is_ok() && set.is_saved());
@@ -109,7 +110,8 @@ fn the_writers_decide_whether_a_peer_is_accepted() {
 
 #[test]
 fn only_a_new_peer_waits_for_its_bootstrap_peer() {
-    let ([local, bootstrap, other], disk) = ([(); 3].map(|()| PeerId::random()), Disk(Some(Arc::default())));
+    let [local, bootstrap, other] = [(); 3].map(|()| PeerId::random());
+    let disk = Disk(Some(Arc::default()));
     let set = start(local, Trust::Everyone, &disk);
     set.await_bootstrap([bootstrap]);
     set.on_tables_of(&other);

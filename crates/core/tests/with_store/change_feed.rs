@@ -13,7 +13,8 @@ use cluster_datastore::MemoryStore;
 /// Makes a feed in which each of the batches with these numbers has two changes, written at the time of its number.
 fn feed(numbers: impl IntoIterator<Item = u64>) -> MemoryStore {
     let change = Change { key: PinKey::from_cid(&"bafkqaaa".parse().unwrap()), kind: ChangeKind::Unpinned };
-    let (store, mut rows) = (MemoryStore::new(), Batch::new());
+    let store = MemoryStore::new();
+    let mut rows = Batch::new();
     for number in numbers {
         let row = EventBatch { time: UnixMillis(number), changes: vec![change.clone(); 2] };
         rows.put(Tree::Events, events::key(number), row.encode());
@@ -34,7 +35,9 @@ fn trim(store: &MemoryStore, total: u64, oldest: &mut u64, now: UnixMillis) -> (
 
 #[test]
 fn pruning_steps_over_batches_without_changes_and_stops_at_the_limit() {
-    let (store, mut oldest, now) = (feed([3, 4, 9, 10, 20]), 0, UnixMillis(20));
+    let store = feed([3, 4, 9, 10, 20]);
+    let mut oldest = 0;
+    let now = UnixMillis(20);
     assert_eq!(trim(&store, MAX_CHANGES, &mut oldest, now), (0, 0, Some(3)));
     assert_eq!(trim(&store, MAX_CHANGES + 5, &mut oldest, now), (6, 9, Some(10)));
     assert_eq!(trim(&store, MAX_CHANGES + 1, &mut oldest, now), (2, 10, Some(20)));
@@ -43,7 +46,9 @@ fn pruning_steps_over_batches_without_changes_and_stops_at_the_limit() {
 
 #[test]
 fn a_long_backlog_is_pruned_over_several_commits() {
-    let (store, mut oldest, now) = (feed(1..=200), 0, UnixMillis(101).plus(MAX_AGE));
+    let store = feed(1..=200);
+    let mut oldest = 0;
+    let now = UnixMillis(101).plus(MAX_AGE);
     assert_eq!(trim(&store, 400, &mut oldest, now), (128, 64, Some(65)));
     assert_eq!(trim(&store, 272, &mut oldest, now), (72, 100, Some(101)));
 }

@@ -11,8 +11,10 @@ use cluster_datastore::MemoryStore;
 
 #[test]
 fn a_claim_that_arrives_ended_is_in_the_change_feed_if_its_pin_is_still_there() {
-    let (store, pin) = (MemoryStore::new(), Pin::new("bafkqaaa".parse().unwrap()));
-    let (key, end) = (pin.key(), Some(End { at: UnixMillis(1), failure: None }));
+    let store = MemoryStore::new();
+    let pin = Pin::new("bafkqaaa".parse().unwrap());
+    let key = pin.key();
+    let end = Some(End { at: UnixMillis(1), failure: None });
     let claim = Claim { end, ..Claim::new("acme".parse().unwrap(), pin) };
     let write = Write::put::<Claims>(&"AFKQAAA/acme/0".to_owned(), &claim);
     let change = Change::from(
@@ -30,7 +32,9 @@ fn a_claim_that_arrives_ended_is_in_the_change_feed_if_its_pin_is_still_there() 
 #[test]
 fn a_plain_pin_that_loses_a_merge_is_reported_until_the_operator_has_a_claim() {
     let plain = Pin { timestamp: Some(UnixSeconds(5)), ..Pin::new("bafkqaaa".parse().unwrap()) };
-    let (store, key, derived) = (MemoryStore::new(), plain.key(), Pin { is_claimed: true, ..plain.clone() });
+    let store = MemoryStore::new();
+    let key = plain.key();
+    let derived = Pin { is_claimed: true, ..plain.clone() };
     let mut staged = Staged::new(store.snapshot().unwrap());
     staged.put(Tree::Pins, key.as_bytes().to_vec(), [vec![1], derived.encode()].concat());
     let is_reported = |staged: &mut Staged, hidden: &Pin| {

@@ -32,7 +32,8 @@ fn write(store: &MemoryStore, writes: Vec<Write>) {
 /// Returns a name, and the writes of its row, its record and its claim.
 fn site(number: u32) -> (Name, [Write; 3]) {
     let cid = Cid::try_from([[1, 0x55, 0, 4], number.to_be_bytes()].concat()).unwrap();
-    let (key, label): (_, Label) = (PeerId::random(), format!("site{number}").parse().unwrap());
+    let key = PeerId::random();
+    let label: Label = format!("site{number}").parse().unwrap();
     let owner: Owner = "acme".parse().unwrap();
     let mut name = Name::new(owner.clone(), label.clone(), Some((key, Secret(vec![7]))), UnixMillis(0));
     name.versions.insert(
@@ -76,7 +77,9 @@ fn strip(store: &MemoryStore, is_meant: fn(&u8) -> bool) {
 #[test]
 fn rows_may_arrive_in_any_order() {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
-        let (store, (mut name, writes), mut has) = (MemoryStore::new(), site(1), [false; 3]);
+        let store = MemoryStore::new();
+        let (mut name, writes) = site(1);
+        let mut has = [false; 3];
         let due = |hour| due(&*store.snapshot().unwrap(), hour);
         for next in order {
             write(&store, vec![writes[next].clone()]);
@@ -122,7 +125,8 @@ impl Snapshot for Counting {
 
 #[test]
 fn after_the_migration_an_idle_round_reads_one_row() {
-    let (store, mut watch) = (MemoryStore::new(), Watch::default());
+    let store = MemoryStore::new();
+    let mut watch = Watch::default();
     // More than one step of the migration takes.
     write(&store, (0..500).flat_map(|number| site(number).1).collect());
     for lost in [u8::is_ascii_uppercase, |list: &u8| *list == List::Renewals as u8] {

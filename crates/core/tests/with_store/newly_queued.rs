@@ -29,7 +29,8 @@ fn key(n: u32) -> PinKey {
 
 impl World {
     fn new() -> Self {
-        let (store, local) = (Arc::new(MemoryStore::new()), PeerId::random());
+        let store = Arc::new(MemoryStore::new());
+        let local = PeerId::random();
         let lanes = LaneRule { max_age: Duration::from_secs(60), max_retries: 5 };
         let replication = ReplicationFactors::EVERYWHERE;
         let config = WriterConfig { local, replication, lanes, applied_on: AppliedOn::Local };

@@ -506,7 +506,8 @@ fn pins_of_a_common_state_are_listed_once_wherever_they_lie() {
 
 #[test]
 fn a_store_of_format_6_gets_its_counts_of_holders_and_bytes() {
-    let (mut f, other) = (Fixture::new(), PeerId::random());
+    let mut f = Fixture::new();
+    let other = PeerId::random();
     for n in 0..30 {
         let mut wanted = pin(n);
         wanted.allocations = [f.local, other][..1 + usize::from(n % 2)].to_vec();
@@ -529,8 +530,8 @@ fn a_store_of_format_6_gets_its_counts_of_holders_and_bytes() {
     assert_eq!((totals.map(|(_, total)| total), sets.len()), ([10, 10, 435, 1], 4));
 
     let view = f.store.snapshot().unwrap();
-    let (mut staged, mut counters) =
-        (Staged::new(f.store.snapshot().unwrap()), Counters::load(&*view).unwrap());
+    let mut staged = Staged::new(f.store.snapshot().unwrap());
+    let mut counters = Counters::load(&*view).unwrap();
     totals.into_iter().for_each(|(counter, total)| counters.sub(counter, total));
     counters.stage(&mut staged).unwrap();
     let mut batch = staged.take();

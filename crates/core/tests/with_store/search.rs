@@ -65,7 +65,8 @@ fn open(store: &Arc<MemoryStore>, local: PeerId) -> Writer<NoBackend> {
 
 impl World {
     fn new(seed: u64) -> Self {
-        let (store, local) = (Arc::new(MemoryStore::new()), PeerId::random());
+        let store = Arc::new(MemoryStore::new());
+        let local = PeerId::random();
         Self { writer: open(&store, local), store, local, rng: ChaCha8Rng::seed_from_u64(seed) }
     }
 
@@ -93,7 +94,8 @@ impl World {
 
     /// Collects all pages of a search.
     fn search(&self, search: &PinSearch, limit: usize) -> Vec<Pin> {
-        let (mut all, mut after) = (Vec::new(), None);
+        let mut all = Vec::new();
+        let mut after = None;
         loop {
             let found = search::page(&*self.store.snapshot().unwrap(), search, after, limit).unwrap();
             assert!(found.pins.len() <= limit);
@@ -196,7 +198,8 @@ fn a_search_with_few_matches_returns_short_pages_and_misses_nothing() {
     assert!(first.pins.is_empty() && first.next.is_some());
     assert_eq!(world.search(&by_kind, 1000), []);
     // Looking up pins from an index costs more than scanning them, so a page examines fewer.
-    let (mut after, mut pages) = (None, 0);
+    let mut after = None;
+    let mut pages = 0;
     let by_both = PinSearch { name_prefix: Some("o".to_owned()), ..by_kind };
     while pages == 0 || after.is_some() {
         after = search::page(&*world.store.snapshot().unwrap(), &by_both, after, 10).unwrap().next;

@@ -166,7 +166,8 @@ fn roots_are_listed_page_by_page_in_each_order() {
         (SearchOrder::Newest, [1, 2, 3, 5, 6]),
         (SearchOrder::Oldest, [6, 5, 3, 2, 1]),
     ] {
-        let (mut cursor, mut listed) = (read::roots_after(order, None), Vec::new());
+        let mut cursor = read::roots_after(order, None);
+        let mut listed = Vec::new();
         while !cursor.is_done() {
             let page = read::next_shown(&*view, &PinSearch::default(), &mut cursor, 2).unwrap();
             listed.extend(page.iter().map(|record| record.id));

@@ -19,7 +19,8 @@ use std::{sync::Arc, time::Duration};
 
 #[test]
 fn a_transient_row_leaves_no_trace_unless_it_stays_or_hides_a_stored_one() {
-    let (store, tree) = (MemoryStore::new(), Tree::Frontier);
+    let store = MemoryStore::new();
+    let tree = Tree::Frontier;
     let mut stored = Batch::new();
     stored.put(tree, "stored", "old");
     store.commit(stored, Durability::Lazy).unwrap();
@@ -66,7 +67,8 @@ impl Backend for HalfWay {
 
 #[test]
 fn an_input_that_fails_half_way_is_never_stored_and_rejects_no_other() {
-    let (store, now) = (Arc::new(MemoryStore::new()), UnixMillis(1));
+    let store = Arc::new(MemoryStore::new());
+    let now = UnixMillis(1);
     let config = WriterConfig {
         local: PeerId::random(),
         replication: ReplicationFactors::EVERYWHERE,

@@ -8,7 +8,7 @@ use cluster_core::{
         datastore::{Batch, Datastore, Durability, Tree},
     },
     tables::{
-        Change, Drains, Invitations, Rows, Write,
+        Change, Drains, Invitations, Write,
         comparing::{Answer, Comparison, Question, Scope},
         stored,
     },
@@ -67,11 +67,14 @@ impl Peer {
 
     /// Returns how many bytes the other peer has answered with.
     fn exchange_as(&self, other: &Self, is_guarded: bool) -> usize {
-        let (mut comparison, mut answer, mut bytes) = (Comparison::new(Scope::Small, true), None, 0);
+        let mut comparison = Comparison::new(Scope::Small, true);
+        let mut answer = None;
+        let mut bytes = 0;
         while let Some(question) = comparison.step(&*self.store.snapshot().unwrap(), answer).unwrap() {
             let question = Question::decode(&question.encode()).unwrap();
             let sent = question.answer(&*other.store.snapshot().unwrap(), is_guarded).unwrap().encode();
-            (answer, bytes) = (Some(Answer::decode(&sent).unwrap()), bytes + sent.len());
+            answer = Some(Answer::decode(&sent).unwrap());
+            bytes += sent.len();
         }
         self.apply(&comparison.found);
         other.apply(&comparison.to_give.unwrap_or_default().into());
@@ -97,7 +100,8 @@ impl Peer {
 
 #[test]
 fn a_later_write_wins_though_its_clock_is_behind() {
-    let [ahead, behind] = [Peer::new(), Peer::new()];
+    let ahead = Peer::new();
+    let behind = Peer::new();
     ahead.put(9000, 0..1);
     behind.exchange(&ahead);
     behind.delete(1, 0..1);
@@ -107,7 +111,8 @@ fn a_later_write_wins_though_its_clock_is_behind() {
 
 #[test]
 fn one_changed_row_among_many_costs_a_few_digests() {
-    let [first, second] = [Peer::new(), Peer::new()];
+    let first = Peer::new();
+    let second = Peer::new();
     first.put(1, 0..6000);
     let whole = second.exchange(&first);
     assert_eq!(second.tables(), first.tables());
@@ -119,7 +124,8 @@ fn one_changed_row_among_many_costs_a_few_digests() {
 
 #[test]
 fn guarded_rows_and_their_floors_stay_with_a_peer_that_does_not_give_them() {
-    let [writer, follower] = [Peer::new(), Peer::new()];
+    let writer = Peer::new();
+    let follower = Peer::new();
     writer.put(1, 0..3);
     writer.write(1, vec![Write::set::<Drains>(&follower.id, true)]);
     follower.exchange_as(&writer, false);
@@ -131,9 +137,12 @@ fn guarded_rows_and_their_floors_stay_with_a_peer_that_does_not_give_them() {
 #[test]
 fn a_backup_brings_no_row_back_whose_tombstone_is_dropped() {
     for count in [3, 3000] {
-        let [author, revoker, pruner] = [Peer::new(), Peer::new(), Peer::new()];
+        let author = Peer::new();
+        let revoker = Peer::new();
+        let pruner = Peer::new();
         author.put(1, 0..count);
-        let [restored, offline] = [author.backup(), author.backup()];
+        let restored = author.backup();
+        let offline = author.backup();
         revoker.exchange(&author);
         revoker.delete(2, 1..count);
         pruner.exchange(&revoker);
@@ -154,7 +163,8 @@ fn a_backup_brings_no_row_back_whose_tombstone_is_dropped() {
 
 #[test]
 fn a_floor_takes_nothing_from_a_cluster_that_its_peer_joins_later() {
-    let [alone, member] = [Peer::new(), Peer::new()];
+    let alone = Peer::new();
+    let member = Peer::new();
     member.put(1, 0..1);
     alone.put(5, 1..2);
     alone.delete(6, 1..2);
@@ -177,10 +187,12 @@ fn exactly_the_deleted_rows_are_gone_with_more_seeds() {
 fn run_random_histories(seeds: std::ops::Range<u64>) {
     for seed in seeds {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        let (peers, mut backups, mut due) = ([(); 4].map(|()| Peer::new()), Vec::new(), BTreeSet::new());
+        let peers = [(); 4].map(|()| Peer::new());
+        let mut backups = Vec::new();
+        let mut due = BTreeSet::new();
         for key in 0..80 {
-            let ([one, other], time) =
-                ([(); 2].map(|()| &peers[random.random_range(0..4)]), random.random_range(1..1000));
+            let [one, other] = [(); 2].map(|()| &peers[random.random_range(0..4)]);
+            let time = random.random_range(1..1000);
             match (random.random_range(0..10), one.keys().first()) {
                 (0..3, _) if due.insert(key) => one.put(time, key..key + 1),
                 (3..5, Some(key)) if due.remove(key) => one.delete(time, *key..*key + 1),
@@ -203,7 +215,8 @@ fn run_random_histories(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn the_facts_of_0_3_become_rows() {
-    let [new, old] = [Peer::new(), Peer::new()];
+    let new = Peer::new();
+    let old = Peer::new();
     new.put(1, 0..5);
     new.delete(2, 0..1);
     let mut batch = Batch::new();
@@ -217,25 +230,6 @@ fn the_facts_of_0_3_become_rows() {
 }
 
 #[test]
-fn a_follower_of_0_3_learns_only_that_the_guarded_rows_which_it_has_are_deleted() {
-    let peer = Peer::new();
-    peer.put(1, 0..4);
-    let has = peer.tables().rows;
-    peer.put(2, 4..6);
-    peer.delete(3, 1..3);
-    peer.drop_tombstones(&[]);
-    peer.put(4, 2..3);
-    peer.delete(5, 3..5);
-    let mut reply = Rows::default();
-    stored::add_deletions_for_0_3(&*peer.store.snapshot().unwrap(), &has, &mut reply).unwrap();
-    assert_eq!(Vec::from_iter(reply.iter().map(|(name, _)| name)), ["pass/1", "pass/2", "pass/3"]);
-    assert!(reply.keys::<Invitations>().next().is_none());
-    let follower = Peer::new();
-    [has, reply].into_iter().for_each(|rows| follower.apply(&rows.into()));
-    assert_eq!(follower.keys(), [0].into());
-}
-
-#[test]
 fn the_check_notices_each_missing_or_surplus_row_of_the_index() {
     let peer = Peer::new();
     peer.put(1, 0..2);
@@ -243,7 +237,8 @@ fn the_check_notices_each_missing_or_surplus_row_of_the_index() {
     for tree in [Tree::Tables, Tree::TableIndex] {
         let rows = peer.store.snapshot().unwrap().prefix(tree, &[], 100).unwrap();
         for (key, _) in rows.into_iter().filter(|(key, _)| key[0] != b'~') {
-            let (damaged, mut batch) = (peer.backup(), Batch::new());
+            let damaged = peer.backup();
+            let mut batch = Batch::new();
             batch.delete(tree, key.clone());
             damaged.store.commit(batch, Durability::Flushed).unwrap();
             assert!(!damaged.mismatches().is_empty(), "{tree:?} {key:?}");
@@ -253,9 +248,11 @@ fn the_check_notices_each_missing_or_surplus_row_of_the_index() {
 
 #[test]
 fn rows_follow_their_pin_whatever_their_times_and_a_refused_change_writes_none() {
-    let (peer, pin) = (Peer::new(), Pin::new("bafkqaaa".parse().unwrap()));
+    let peer = Peer::new();
+    let pin = Pin::new("bafkqaaa".parse().unwrap());
     let mut writer = crate::pinset::open(Arc::new(peer.store.clone()), peer.id);
-    let [add, remove] = [OperationKind::Pin(Box::new(pin.clone())), OperationKind::Unpin(pin.key())];
+    let add = OperationKind::Pin(Box::new(pin.clone()));
+    let remove = OperationKind::Unpin(pin.key());
     let with_row = |kind: &OperationKind, owner: &str, time| {
         let write = if *kind == add {
             Write::put::<Invitations>(&owner.to_owned(), &END)

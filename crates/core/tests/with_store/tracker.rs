@@ -43,7 +43,8 @@ fn config() -> TrackerConfig {
 
 impl World {
     fn new() -> Self {
-        let (store, local) = (Arc::new(MemoryStore::new()), PeerId::random());
+        let store = Arc::new(MemoryStore::new());
+        let local = PeerId::random();
         let writer = WriterConfig {
             local,
             replication: ReplicationFactors::EVERYWHERE,

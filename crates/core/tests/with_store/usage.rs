@@ -15,7 +15,8 @@ fn of(pins: u64) -> Usage {
 
 #[test]
 fn a_day_has_its_highest_usage_and_a_quiet_day_what_the_last_one_ended_with() {
-    let (store, author) = (MemoryStore::new(), PeerId::random());
+    let store = MemoryStore::new();
+    let author = PeerId::random();
     let [acme, other]: [Owner; 2] = ["acme", "acme-2"].map(|name| name.parse().unwrap());
     let note = |owner: &Owner, day, pins| {
         let view = store.snapshot().unwrap();

@@ -107,15 +107,16 @@ impl Assembly {
         let Inputs { trust, keyring, denylists, links, gateways } =
             Inputs::read(&prepared.base, config, id, &bootstrap.trusted_peers())
                 .map_err(|mut errors| errors.remove(0))?;
-        let (trust, keyring) = (Arc::new(trust), keyring.map(Arc::new));
+        let trust = Arc::new(trust);
+        let keyring = keyring.map(Arc::new);
 
         let opened = OpenedState::open_for_start(prepared, bootstrap.beside_go, bootstrap.names_another(id))?;
         cluster_runtime::keep_folder_private(&prepared.base);
         cluster_runtime::keep_folder_private(&opened.path);
         // Before the first connection, so that a follower is not trusted even for a moment.
         let rows = opened.store.snapshot().and_then(|view| stored::small_tables(&*view));
-        let (rows, takedowns) =
-            (rows.map_err(cluster_admin::StateError::from)?, denylists.denylist().takedowns().clone());
+        let rows = rows.map_err(cluster_admin::StateError::from)?;
+        let takedowns = denylists.denylist().takedowns().clone();
         trust.follow(&rows);
         takedowns.follow(&rows);
         if config.consensus.crdt().is_some() {
@@ -147,7 +148,8 @@ impl Assembly {
             forgotten: trust.forgotten(),
             protected: trust.named(),
         };
-        let (watch, in_flight) = (IpfsWatch::default(), InFlight::default());
+        let watch = IpfsWatch::default();
+        let in_flight = InFlight::default();
         let registry = Registry::new();
         let https = HttpsSettings::of(config, &prepared.base)
             .map(|https| Https::open(https, &registry))
@@ -176,7 +178,8 @@ impl Assembly {
         let routing = content.public.as_ref().map(|public| Arc::new(public.network().clone()) as _);
         outbox::migrate(&*opened.store, &prepared.base.join(names::RECORDS_FOLDER), cluster_runtime::now());
         let names = names::resolver(links, routing.clone());
-        let (store, requests) = (opened.store.clone(), in_flight.clone());
+        let store = opened.store.clone();
+        let requests = in_flight.clone();
         PinsetMetrics::register(&registry, store, requests, board.clone(), id)?;
         #[cfg(target_os = "linux")]
         registry.register(Box::new(ProcessCollector::for_self()))?;
@@ -277,7 +280,8 @@ impl Assembly {
     /// Binds the configured HTTP APIs to their ports.
     pub(super) async fn bind(&self, prepared: &Prepared, tasks: &Tasks) -> Result<Servers, DaemonError> {
         let metrics = HttpMetrics::register(&self.registry)?;
-        let (config, base) = (&prepared.config, &prepared.base);
+        let config = &prepared.config;
+        let base = &prepared.base;
         let mut servers = Servers { rest: None, pin_service: None, proxy: None, for_visitors: Vec::new() };
         let https = self.https.as_ref();
         if let Some(api) = &config.pinsvcapi {
@@ -355,8 +359,9 @@ impl Assembly {
     }
 
     fn node_parts(&self, prepared: &Prepared) -> Option<NodeParts> {
-        let (node, base, embedded) =
-            (self.node.clone()?, prepared.base.clone(), prepared.config.embedded.clone()?);
+        let node = self.node.clone()?;
+        let base = prepared.base.clone();
+        let embedded = prepared.config.embedded.clone()?;
         Some(NodeParts {
             // The proxy's clients are users, and Kubo would fetch for them too.
             content: self.gateway_parts(&GatewayConfig { fetch_from_strangers: true, ..Default::default() }),

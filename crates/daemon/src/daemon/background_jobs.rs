@@ -33,7 +33,8 @@ impl Assembly {
         if let Some(crdt) = prepared.config.consensus.crdt()
             && !prepared.config.cluster.follower_mode
         {
-            let (repair, interval) = (&self.peer.go_repair, crdt.rebroadcast_interval);
+            let repair = &self.peer.go_repair;
+            let interval = crdt.rebroadcast_interval;
             jobs.run_until_stop("anti-entropy", OnEnd::Stop, repair.clone().anti_entropy(arrivals, interval));
             jobs.run_until_stop("contested", OnEnd::Stop, repair.clone().watch_contested(interval));
             jobs.run_until_stop("pruning", OnEnd::Stop, self.peer.pruning.clone().run(crdt.prune_interval));
@@ -52,7 +53,8 @@ impl Assembly {
         let tracker = settings::tracker(&prepared.config);
         let tracker = TrackerWorker::start(tracker, parts, tracker_feed, jobs.stopping())
             .map_err(DaemonError::Runtime)?;
-        let (store, stop) = (&self.opened.store, jobs.stopping());
+        let store = &self.opened.store;
+        let stop = jobs.stopping();
         let consensus = self.consensus.start_worker(
             prepared,
             store,
@@ -79,7 +81,8 @@ impl Assembly {
             OnEnd::Stop,
             self.watch.clone().run(self.ipfs.clone(), self.on_ipfs()),
         );
-        let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
+        let store = self.opened.store.clone();
+        let tracker = self.consensus.tracker.clone();
         let audit = LostPinDetector::new(store, self.ipfs.clone(), tracker, self.watch.clone());
         jobs.run_until_stop("pin audit", OnEnd::Stop, audit.run());
         jobs.run_until_stop("informers", OnEnd::Stop, self.informers_worker(prepared).run());
@@ -105,7 +108,8 @@ impl Assembly {
         jobs.run_until_stop("twins", OnEnd::Stop, self.peer.duplicate_ids.clone().run());
         jobs.run_until_stop("measuring", OnEnd::Stop, self.peer.measuring.clone().run());
         if let Some(interval) = config.ipfshttp.verify_interval.filter(|_| self.node.is_none()) {
-            let (store, tracker) = (self.opened.store.clone(), self.consensus.tracker.clone());
+            let store = self.opened.store.clone();
+            let tracker = self.consensus.tracker.clone();
             jobs.run_until_stop(
                 "scrub",
                 OnEnd::Stop,
@@ -231,7 +235,8 @@ impl Assembly {
     /// Starts joining the cluster through the `--bootstrap` peers, in the background.
     pub(super) fn start_joining(&self, bootstrap: &Bootstrap, jobs: &Tasks) {
         for address in &bootstrap.addresses {
-            let (peer, informers) = (self.peer.clone(), self.informers.clone());
+            let peer = self.peer.clone();
+            let informers = self.informers.clone();
             let join = joining::join(
                 peer,
                 address.clone(),
@@ -257,7 +262,8 @@ impl Assembly {
 
     /// Returns the callback to run when the IPFS daemon first responds.
     fn on_ipfs(&self) -> impl FnOnce(&IpfsId) + Send + 'static {
-        let (swarm, informers) = (self.swarm.clone(), self.informers.clone());
+        let swarm = self.swarm.clone();
+        let informers = self.informers.clone();
         move |id| {
             swarm.set_ready();
             informers.publish_all_now();

@@ -66,7 +66,8 @@ impl OpenedConsensus {
         store: &Arc<dyn Datastore>,
         trusted: &Trusted,
     ) -> Result<Self, DaemonError> {
-        let (config, id) = (&prepared.config, prepared.identity.id());
+        let config = &prepared.config;
+        let id = prepared.identity.id();
         let (signals, tracker_feed) = feed();
         match &config.consensus {
             ConsensusConfig::Crdt(crdt) => {

@@ -9,7 +9,8 @@ use prometheus::{Gauge, GaugeVec, Opts, Registry};
 use serde_json::json;
 
 pub(super) fn answer_questions(rpc: &TopicRpc, node: Option<Node>, prepared: &Prepared) {
-    let (peer, peername) = (prepared.identity.id().to_string(), prepared.config.cluster.peername.clone());
+    let peer = prepared.identity.id().to_string();
+    let peername = prepared.config.cluster.peername.clone();
     rpc.answer_with(DISKS, move |question| match (serde_json::from_value(question), &node) {
         (Ok((action, path)), Some(node)) => {
             json!(tokio::runtime::Handle::current().block_on(node.change_disk(action, path)).err())

@@ -123,7 +123,8 @@ mod tests {
 
     #[test]
     fn untrusted_peers_are_named_once_and_not_without_end() {
-        let (untrusted, peer) = (UntrustedPeers::default(), PeerId::random());
+        let untrusted = UntrustedPeers::default();
+        let peer = PeerId::random();
         assert!(untrusted.note(peer) && !untrusted.note(peer));
         let named = (0..1000).filter(|_| untrusted.note(PeerId::random())).count();
         assert_eq!(named, UntrustedPeers::MAX_LOGGED - 1);
@@ -132,7 +133,9 @@ mod tests {
     #[test]
     fn foreign_peers_are_those_connected_now() {
         let foreign = ForeignPeers::default();
-        let [ours, one, two] = [PeerId::random(), PeerId::random(), PeerId::random()];
+        let ours = PeerId::random();
+        let one = PeerId::random();
+        let two = PeerId::random();
         assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: ours, is_rust_peer: true }), None);
         assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: one, is_rust_peer: false }), Some(true));
         assert_eq!(foreign.on_peer(PeerEvent::Identified { peer: two, is_rust_peer: false }), None);

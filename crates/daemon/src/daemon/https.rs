@@ -113,7 +113,8 @@ impl HttpsSettings {
             log_file: None,
             ..gateway.clone()
         };
-        (gateway.listen, gateway.tls) = (usable(&self.config.listen_multiaddress), self.files.clone());
+        gateway.listen = usable(&self.config.listen_multiaddress);
+        gateway.tls = self.files.clone();
         [gateway, redirect]
     }
 }
@@ -169,7 +170,8 @@ impl Https {
         config: ServerConfig,
         public: Option<PublicNetwork>,
     ) -> Result<Vec<HttpServer>, BindError> {
-        let ([secure, redirect], certificates) = (self.settings.servers(config), self.certificates.clone());
+        let [secure, redirect] = self.settings.servers(config);
+        let certificates = self.certificates.clone();
         let answer_to = move |token: &str| certificates.as_ref()?.answer_to(token);
         let port = self.settings.config.port().unwrap_or(443);
         let mut servers = vec![HttpServer::bind_redirect(redirect, port, answer_to).await?];
@@ -196,7 +198,8 @@ impl Https {
             .domains
             .iter()
             .map(|name| ServedName { name: name.clone(), is_shared: false });
-        let (settings, certificates) = (self.settings.clone(), self.certificates.clone());
+        let settings = self.settings.clone();
+        let certificates = self.certificates.clone();
         peer.topic_rpc.answer_with(CERTIFICATE_STATES, move |retry| match &certificates {
             Some(all) => json!(all.states(retry.as_str())),
             None => {
@@ -211,8 +214,9 @@ impl Https {
         let mut served = watch::channel(listed.collect()).1;
         if let Some(certificates) = self.certificates.clone() {
             served = certificates.served();
-            let (answering, others, mut in_touch) =
-                (certificates.clone(), peer.topic_rpc.clone(), peer.sync_status.in_touch());
+            let answering = certificates.clone();
+            let others = peer.topic_rpc.clone();
+            let mut in_touch = peer.sync_status.in_touch();
             let naming = peer.naming.clone();
             others.answer_with(TOPIC, move |question| answering.answer(question));
             jobs.run_until_stop("certificates", OnEnd::Stop, async move {

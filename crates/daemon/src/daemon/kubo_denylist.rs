@@ -16,7 +16,8 @@ const AFTER_FAILURE: Duration = Duration::from_mins(1);
 pub(super) async fn keep_up(base: PathBuf, takedowns: Takedowns) {
     let mut written = None;
     loop {
-        let (path, wanted) = (base.join(FILE), takedowns.hashes());
+        let path = base.join(FILE);
+        let wanted = takedowns.hashes();
         // An unpin appends to the file too.
         let length = path.metadata().ok().map(|file| file.len());
         if written.as_ref().is_none_or(|(all, seen)| *all != wanted || *seen != length) {
@@ -38,8 +39,9 @@ pub(super) async fn keep_up(base: PathBuf, takedowns: Takedowns) {
 
 /// A running Kubo notices only what is appended, so a rule is lifted by a later one.
 fn update(path: &Path, wanted: &BTreeSet<String>) -> io::Result<()> {
-    let (mut file, mut text, mut denied) =
-        (File::options().read(true).append(true).create(true).open(path)?, String::new(), BTreeSet::new());
+    let mut file = File::options().read(true).append(true).create(true).open(path)?;
+    let mut text = String::new();
+    let mut denied = BTreeSet::new();
     file.read_to_string(&mut text)?;
     for (sign, hash) in text.lines().filter_map(|line| line.split_once("//")) {
         if sign.is_empty() {

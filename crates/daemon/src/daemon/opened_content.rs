@@ -112,7 +112,8 @@ impl OpenedContent {
             None => Arc::new(LocalSource(self.own.clone())),
         };
         // Followers are not trusted, but need the content. Without a secret, though, anybody can connect.
-        let (has_secret, is_trusted) = (cluster.secret.is_some(), trusted.clone());
+        let has_secret = cluster.secret.is_some();
+        let is_trusted = trusted.clone();
         let readers = Readers {
             may_read: Arc::new(move |peer| has_secret || trusted(peer)),
             // The trusted peers keep their copies of denied content, so that `deny rm` can bring it back.

@@ -94,7 +94,8 @@ impl Public {
         denylist: Denylist,
         registry: &Registry,
     ) -> Result<Self, DaemonError> {
-        let (base, max_bytes) = (&prepared.base, embedded.public_dht_storage_max.bytes());
+        let base = &prepared.base;
+        let max_bytes = embedded.public_dht_storage_max.bytes();
         let keys = open_store(base, KEYS_FOLDER, AnnouncedKeys::open)?;
         let records = || open_store(base, DHT_FOLDER, |store| Ok(DhtRecords::new(store, max_bytes)));
         let records = embedded.public_dht_server.then(records).transpose()?;
@@ -125,7 +126,8 @@ impl Public {
     /// Has the peer stop if the host fails, and share the servers of the DHT with the other peers.
     pub(super) fn start_jobs(&self, others: Arc<TopicRpc>, jobs: &Tasks) {
         jobs.run_until_stop("public network", OnEnd::Stop, self.thread.ended().cancelled_owned());
-        let (answering, network) = (self.network().clone(), self.network().clone());
+        let answering = self.network().clone();
+        let network = self.network().clone();
         others.answer_with(STATE_TOPIC, move |_| json!(PublicState::of(&answering)));
         jobs.run_until_stop("dht servers", OnEnd::Stop, async move {
             let mut asked = Instant::now();

@@ -127,7 +127,8 @@ impl Recorder {
 
 /// Logs when the pinset becomes readable, or that waiting for it timed out. Returns once Raft stops.
 pub(super) async fn watch(raft: Arc<RaftNode>, leader_wait: Duration) {
-    let (mut ready, mut state) = (raft.ready(), raft.state());
+    let mut ready = raft.ready();
+    let mut state = raft.state();
     let limit = leader_wait + EXTRA_WAIT;
     match tokio::time::timeout(limit, ready.wait_for(|ready| *ready)).await {
         Ok(_) => tracing::info!(target: "raft", "the pinset is ready to be read"),

@@ -48,7 +48,8 @@ impl RunningPeer {
         let (mut assembly, worker_parts) = Box::pin(Assembly::make(prepared, bootstrap)).await?;
         // Bind the ports before starting any worker, so that a peer whose ports are in use fails without having changed
         // anything on the IPFS daemon.
-        let (serving, tasks) = (Tasks::new(), Tasks::new());
+        let serving = Tasks::new();
+        let tasks = Tasks::new();
         let servers = match Box::pin(assembly.bind(prepared, &tasks)).await {
             Ok(servers) => servers,
             Err(error) => {
@@ -154,12 +155,14 @@ impl RunningPeer {
                 _ = tokio::time::timeout(STOP_LIMIT, assembly.recorder.record(has_other_members)).await;
             }
         }
+        Box::pin(assembly.peer.sync_status.say_farewell()).await;
         orderly &= tokio::time::timeout(STOP_LIMIT, assembly.swarm.stop()).await.is_ok();
         if let Some(public) = assembly.public.take() {
             orderly &= tokio::time::timeout(STOP_LIMIT, public.stop()).await.unwrap_or(false);
         }
         assembly.drops.log_all();
-        let (store, node) = (assembly.opened.store.clone(), assembly.node.clone());
+        let store = assembly.opened.store.clone();
+        let node = assembly.node.clone();
         // The writer's thread ends when the last handle to the writer is dropped. Drop them all before waiting for it.
         let opened = assembly.into_state();
         drop((serving, tasks));
@@ -187,7 +190,8 @@ impl RunningPeer {
 
 /// Returns the URL under which a browser on this machine gets the web page.
 fn web_page(rest: &HttpServer, config: &Config) -> Option<String> {
-    let (scheme, address) = (if rest.is_secure() { "https" } else { "http" }, *rest.local_addrs().first()?);
+    let scheme = if rest.is_secure() { "https" } else { "http" };
+    let address = *rest.local_addrs().first()?;
     if let Some(url) = config.api_url("restapi") {
         return Some(url + "/ui/");
     }

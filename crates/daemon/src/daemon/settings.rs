@@ -53,7 +53,8 @@ pub(super) fn raft(prepared: &Prepared, raft: &RaftConfig) -> cluster_consensus:
 }
 
 pub(super) fn tracker(config: &Config) -> TrackerConfig {
-    let (max, at_once) = (config.cluster.pin_recover_interval, config.tracker.concurrent_pins);
+    let max = config.cluster.pin_recover_interval;
+    let at_once = config.tracker.concurrent_pins;
     let (more_small_pins, pins_of_one_owner, more_small_pins_of_one_owner) = match config.embedded {
         // The node takes all that the tracker starts.
         Some(_) => (200, at_once, 200),
@@ -86,7 +87,7 @@ pub(super) fn peer(
     PeerConfig {
         id: prepared.identity.id(),
         peername: cluster.peername.clone(),
-        version: env!("CARGO_PKG_VERSION"),
+        version: cluster_core::go_cluster_version!(),
         follower: cluster.follower_mode,
         storage_limit: prepared.config.follower_limit(),
         replication: cluster.replication(),
@@ -324,7 +325,9 @@ mod tests {
         let config = swarm(&prepared, None);
         assert!(!config.enable_relay_hop && !config.mdns && !config.port_mapping);
         assert_eq!(config.dial_timeout, Duration::from_secs(7));
-        let (high_water, low_water, grace_period) = (70, 40, Duration::from_secs(8));
+        let high_water = 70;
+        let low_water = 40;
+        let grace_period = Duration::from_secs(8);
         assert_eq!(
             config.connection_manager,
             ConnectionManagerConfig { low_water, high_water, grace_period }

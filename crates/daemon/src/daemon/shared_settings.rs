@@ -13,10 +13,12 @@ pub(super) fn follow(
     node: Option<Node>,
     mut settings: watch::Receiver<ClusterSettings>,
 ) -> impl Future<Output = ()> + use<> {
-    let (base, own_grace_period) = (base.clone(), config.cluster.repin_grace_period);
+    let base = base.clone();
+    let own_grace_period = config.cluster.repin_grace_period;
     async move {
         loop {
-            let (current, base) = (*settings.borrow_and_update(), base.clone());
+            let current = *settings.borrow_and_update();
+            let base = base.clone();
             node.iter().for_each(|node| {
                 node.set_disk_grace_period(current.grace_period.unwrap_or(own_grace_period))
             });

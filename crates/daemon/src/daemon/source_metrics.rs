@@ -26,7 +26,8 @@ const COUNTERS: [Figure<SourceFigures>; 6] = [
 ];
 
 pub(super) fn register(registry: &Registry, reader: &Arc<ContentReader>) -> prometheus::Result<()> {
-    let (sources, reader) = (reader.clone(), reader.clone());
+    let sources = reader.clone();
+    let reader = reader.clone();
     registry.register(collector(
         &COUNTERS,
         |name, help| {

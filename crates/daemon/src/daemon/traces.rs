@@ -154,7 +154,8 @@ fn exporter(url: &str) -> Result<SpanExporter, ExporterError> {
 /// Returns the host and port of the collector. A UDP `endpoint` refers to the discontinued Jaeger agent, so its port is
 /// replaced with the default OTLP port.
 fn collector(endpoint: &Multiaddr) -> (String, u16) {
-    let (mut host, mut port) = (Ipv4Addr::LOCALHOST.to_string(), OTLP_PORT);
+    let mut host = Ipv4Addr::LOCALHOST.to_string();
+    let mut port = OTLP_PORT;
     for part in endpoint {
         match part {
             Protocol::Ip4(ip) if !ip.is_unspecified() => host = ip.to_string(),

@@ -35,7 +35,8 @@ impl Report {
                 days @ 2.. => format!("{days} days"),
                 _ => go_duration::print_short(Duration::from_secs(millis / 1000)),
             };
-            let (names, until) = (&status.names, status.validity.map(|validity| validity.until.0));
+            let names = &status.names;
+            let until = status.validity.map(|validity| validity.until.0);
             let state = match until {
                 // A file that cannot be read is a problem of the start. And a peer that never ran has ordered nothing.
                 None if https.is_from_files() || (status.failure.is_none() && !self.running) => continue,

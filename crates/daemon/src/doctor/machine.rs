@@ -49,9 +49,12 @@ impl Report {
 
     fn check_disk(&mut self, folder: &Path) {
         let Ok(disk) = rustix::fs::statvfs(folder) else { return };
-        let (free, size) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
+        let free = disk.f_bavail * disk.f_frsize;
+        let size = disk.f_blocks * disk.f_frsize;
         if size > 0 && free < FEW_BYTES.max(size / 100 * FREE_PERCENT) {
-            let (folder, free, size) = (folder.display(), BinaryBytes(free), BinaryBytes(size));
+            let folder = folder.display();
+            let free = BinaryBytes(free);
+            let size = BinaryBytes(size);
             self.found(
                 "disk-full",
                 format!("the disk of {folder} is nearly full: {free} of {size} are free"),

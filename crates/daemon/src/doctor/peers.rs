@@ -47,7 +47,7 @@ impl Report {
                     relays.lock().push(circuit(peer, &address));
                 }
                 let asked = now().0;
-                // Go peers and older releases have no answer.
+                // Go peers have no answer.
                 let settings = PeerQuery::Settings.ask::<PeerSettings>(own, &*calls).await.ok();
                 Ok(settings.map(|settings| {
                     (settings.time.abs_diff(settings.time.clamp(asked, now().0.max(asked))), settings)
@@ -78,6 +78,13 @@ impl Report {
                 "start the members that are off; `cluster-ctl health network` shows those that are cut off",
             );
         }
+        if let Some(writers) = own_answers.iter().find_map(|answer| answer.too_old_writers.as_ref()) {
+            self.found(
+                "release",
+                writers,
+                "upgrade all peers to 0.6.0 first, or remove those with `cluster-ctl peers rm --forget`",
+            );
+        }
         let is_doubled = BTreeSet::from_iter(own_answers.iter().map(|answer| answer.process)).len()
             > usize::from(self.running);
         let mut duplicate_ids = BTreeSet::from_iter(
@@ -92,7 +99,8 @@ impl Report {
         }
         let routes =
             if self.running { follow_routes(config, own, &mut known).await } else { BTreeMap::new() };
-        let (mut ours, mut silent) = (shared(config), 0);
+        let mut ours = shared(config);
+        let mut silent = 0;
         let name = |peer: PeerId| match routes.get(&peer) {
             Some((name, _)) if !name.is_empty() => format!("{name:?} ({peer})"),
             _ => peer.to_string(),
@@ -195,7 +203,8 @@ impl Report {
                 "stop the copy, and give it a new identity (`init` in a new folder)",
             );
         }
-        let (min, peers) = (ours.replication.0, self.peers_reached + silent + 1);
+        let min = ours.replication.0;
+        let peers = self.peers_reached + silent + 1;
         if !ours.follower && usize::try_from(min).is_ok_and(|min| min > peers) {
             self.found(
                 "factors",

@@ -18,7 +18,8 @@ pub(super) async fn follow_routes(
     else {
         return BTreeMap::new();
     };
-    let (routes, mut direct) = (ask_routes(own, &*calls).await, known.clone());
+    let routes = ask_routes(own, &*calls).await;
+    let mut direct = known.clone();
     direct.insert(own, vec![local]);
     // The peerstore file may lack a writer. A visitor, such as this process, sends no ping, and so has no name.
     for (peer, _) in routes.iter().filter(|(peer, (name, _))| **peer != own && !name.is_empty()) {

@@ -38,7 +38,8 @@ impl FirstSync {
             // Skip the first tick: it comes at once, when there is nothing to log yet.
             looks.tick().await;
         }
-        let (mut pace, mut was_settled) = (Pace::default(), false);
+        let mut pace = Pace::default();
+        let mut was_settled = false;
         loop {
             let now = looks.tick().await;
             let Some(read) = self.counts.read().await else { continue };

@@ -87,7 +87,8 @@ pub(super) fn create(
         say!("  {}", place.url);
         say!("at every start. To use another gateway, set --gateway or IPFS_GATEWAY.");
     }
-    let (name, program) = (follower.name(), follower.program);
+    let name = follower.name();
+    let program = follower.program;
     say!("Identity written to {}.", Identity::path(base).display());
     say!("Configuration written to {}.", base.join(file).display());
     say!("Cluster \"{name}\" follower peer initialized.\n");
@@ -114,7 +115,8 @@ pub(super) fn create(
 /// Applies the flags of `run` to a follower that exists.
 pub(super) fn update(follower: &Follower, options: &InitFollower) -> Result<(), FollowError> {
     follower.check_initialized()?;
-    let (base, has_limits) = (follower.base(), options.limits != Limits::default());
+    let base = follower.base();
+    let has_limits = options.limits != Limits::default();
     let node = node_file(options).filter(|_| !follower.has_node());
     let _lock = (has_limits || node.is_some()).then(|| super::run::wait_for_lock(follower)).transpose()?;
     let failed = |source| FollowError::Folder { path: base.to_owned(), source };

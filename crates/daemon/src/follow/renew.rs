@@ -135,13 +135,15 @@ fn renew(
     match trusts_inviter(follower, &config, &invitation, environment)? {
         true if is_new_secret || has_new_addresses => {}
         false if is_new_secret => {
-            let (program, name) = (follower.program(), follower.name().to_owned());
+            let program = follower.program();
+            let name = follower.name().to_owned();
             return Err(FollowError::OtherHost { program, name, peer: invitation.peer.into() });
         }
         _ => return Ok(false),
     }
 
-    let (secret, path) = (invitation.secret.clone(), follower.base().join(ConfigFormat::Json.file_name()));
+    let secret = invitation.secret.clone();
+    let path = follower.base().join(ConfigFormat::Json.file_name());
     let text = match join::follow(invitation, Identity::load(follower.base(), environment)?.id()) {
         Err(error) if !is_new_secret => {
             eprintln!("{error}");

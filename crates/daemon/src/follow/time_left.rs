@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn pins_that_are_known_take_as_long_as_those_before() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let mut pace = Pace::default();
+        let start = Instant::now();
         let seen = |pinned| SyncFigures {
             merged: 5,
             pins: 1000,
@@ -115,7 +116,8 @@ mod tests {
 
     #[test]
     fn blocks_that_are_not_known_bring_as_many_pins_as_the_others() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let mut pace = Pace::default();
+        let start = Instant::now();
         let seen = |merged, pinned| SyncFigures {
             merged,
             missing: 1,
@@ -135,7 +137,8 @@ mod tests {
 
     #[test]
     fn a_sync_that_stalls_has_no_estimate_and_an_old_pace_is_forgotten() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let mut pace = Pace::default();
+        let start = Instant::now();
         let seen = |pinned| SyncFigures {
             merged: 1,
             pins: 100,

@@ -51,7 +51,8 @@ pub(super) fn open(
     invited: Option<Zeroizing<String>>,
 ) -> Result<(), InitError> {
     config.open_console();
-    let (url, path) = (config.api_url("restapi").ok_or(InitError::ConsoleWithoutDomain)?, base.join(FILE));
+    let url = config.api_url("restapi").ok_or(InitError::ConsoleWithoutDomain)?;
+    let path = base.join(FILE);
     protect(config, base, invited)?;
     write_file(config, base)?;
     eprintln!(

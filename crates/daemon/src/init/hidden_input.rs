@@ -21,7 +21,8 @@ pub(super) fn read(
 ) -> io::Result<Option<Zeroizing<String>>> {
     let terminal = Hidden::begin()?;
     write!(io::stdout(), "{prompt}").and_then(|()| io::stdout().flush())?;
-    let (mut typed, mut is_told) = (Zeroizing::new(Vec::with_capacity(1 << 16)), false);
+    let mut typed = Zeroizing::new(Vec::with_capacity(1 << 16));
+    let mut is_told = false;
     let text = |typed: &[u8]| Zeroizing::new(String::from_utf8_lossy(typed).into_owned());
     'reading: loop {
         let keys = terminal.burst(typed.contains(&b'\n').then_some(PATIENCE))?;
@@ -74,7 +75,8 @@ impl Hidden {
 
     /// Waits for a key, and reads on until there is a pause.
     fn burst(&self, mut patience: Option<u8>) -> io::Result<Zeroizing<Vec<u8>>> {
-        let (mut keys, mut buffer) = (Zeroizing::new(Vec::with_capacity(1 << 16)), Zeroizing::new([0; 4096]));
+        let mut keys = Zeroizing::new(Vec::with_capacity(1 << 16));
+        let mut buffer = Zeroizing::new([0; 4096]);
         loop {
             self.wait_for_keys(patience)?;
             match rustix::io::retry_on_intr(|| rustix::io::read(io::stdin(), &mut *buffer))? {

@@ -128,7 +128,8 @@ pub(crate) fn follow(
     invitation: Invitation,
     newcomer: PeerId,
 ) -> Result<zeroize::Zeroizing<String>, JoinError> {
-    let (peer, others) = (invitation.peer, invitation.addresses.clone());
+    let peer = invitation.peer;
+    let others = invitation.addresses.clone();
     let Welcome { secret, mut settings, address, .. } = accept(invitation, newcomer)?;
     settings.trusted.get_or_insert_with(|| vec![peer.to_string()]);
     let others =
@@ -161,10 +162,13 @@ impl Welcome {
     }
 
     pub(super) fn apply(&self, config: &mut Config) {
-        let (cluster, settings) = (&mut config.cluster, &self.settings);
-        (cluster.secret, cluster.secret_file) = (self.secret.clone(), None::<PathBuf>);
+        let cluster = &mut config.cluster;
+        let settings = &self.settings;
+        cluster.secret = self.secret.clone();
+        cluster.secret_file = None::<PathBuf>;
         (cluster.replication_factor_min, cluster.replication_factor_max) = settings.replication;
-        (cluster.follower_mode, cluster.follower_volunteer) = (self.is_follower, self.is_follower);
+        cluster.follower_mode = self.is_follower;
+        cluster.follower_volunteer = self.is_follower;
         if cluster.gateway_url.is_none() && config.https.is_none() {
             cluster.gateway_url.clone_from(&settings.gateway_url);
         }

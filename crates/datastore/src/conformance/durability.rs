@@ -100,7 +100,8 @@ pub(super) fn large_batch(fixture: &mut dyn Fixture) {
     for (tree, number) in TREES.into_iter().flat_map(|tree| [(tree, 0u32), (tree, 1)]) {
         put(&*store, tree, &number.to_be_bytes(), b"before", Durability::Lazy);
     }
-    let (before, mut batch) = (store.snapshot().unwrap(), Batch::new());
+    let before = store.snapshot().unwrap();
+    let mut batch = Batch::new();
     for tree in TREES {
         batch.delete(tree, 0u32.to_be_bytes());
         (1..400u32).for_each(|number| batch.put(tree, number.to_be_bytes(), [7; 4000]));

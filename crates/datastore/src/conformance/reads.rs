@@ -84,7 +84,8 @@ pub(super) fn limits(fixture: &mut dyn Fixture) {
     }
     store.commit(batch, Durability::Flushed).unwrap();
     let snapshot = store.snapshot().unwrap();
-    let (from, to) = (Bound::Unbounded, Bound::Unbounded);
+    let from = Bound::Unbounded;
+    let to = Bound::Unbounded;
     assert_eq!(snapshot.page(TREE, from, to, 0).unwrap().len(), 0);
     assert_eq!(snapshot.page(TREE, from, to, 3).unwrap().len(), 3);
     assert_eq!(snapshot.page(TREE, from, to, usize::MAX).unwrap().len(), MAX_PAGE);

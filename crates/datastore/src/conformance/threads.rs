@@ -16,7 +16,8 @@ pub(super) fn one_order(fixture: &mut dyn Fixture) {
         let next = Mutex::new(floor);
         std::thread::scope(|scope| {
             for (thread, tree) in (0..).zip(TREES) {
-                let (store, next) = (&*store, &next);
+                let store = &*store;
+                let next = &next;
                 scope.spawn(move || write_numbers(store, tree, next, floor + 200, thread));
             }
         });

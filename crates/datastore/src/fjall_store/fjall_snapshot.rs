@@ -33,7 +33,8 @@ impl View {
 
     /// Reads one row. If it `is_read_again` soon, it is cached.
     fn get(&self, tree: Tree, key: &[u8], is_read_again: bool) -> Result<Option<Vec<u8>>, StoreError> {
-        let (space, key) = (Space::of(tree), self.engine.keys.key(tree, key));
+        let space = Space::of(tree);
+        let key = self.engine.keys.key(tree, key);
         if let Some(value) = self.recent(tree, &key) {
             return Ok(value);
         }
@@ -69,7 +70,8 @@ impl View {
         backwards: bool,
         visit: &mut dyn FnMut(&[u8], &[u8]),
     ) -> Result<(), StoreError> {
-        let (keys, mut room) = (self.engine.keys, Vec::new());
+        let keys = self.engine.keys;
+        let mut room = Vec::new();
         let Some(range) = keys.range(tree, from, to) else { return Ok(()) };
         let space = Space::of(tree);
         let mut rows = self.snapshot.range::<Vec<u8>, _>(self.engine.space(space), range);

@@ -90,10 +90,12 @@ fn write(
     rest.insert(engine.space(Space::Small), CommitMarker::key(), marker.value());
     let counts = &RwLock::new(false);
     thread::scope(|scope| {
-        let (mut verdict, (written, all_written), mut threads) =
-            (counts.write(), mpsc::channel(), Vec::new());
+        let mut verdict = counts.write();
+        let (written, all_written) = mpsc::channel();
+        let mut threads = Vec::new();
         for (space, encoded) in Space::ALL.into_iter().zip(spaces) {
-            let (keyspace, written) = (engine.space(space), written.clone());
+            let keyspace = engine.space(space);
+            let written = written.clone();
             // The rows of `Small` are mostly replaced soon, which costs least in a memtable.
             if space == Space::Small || encoded.len() < SMALLEST_TABLE {
                 rows(encoded).for_each(|(key, value)| match value {
@@ -145,7 +147,8 @@ type Spaces<T> = [T; Space::ALL.len()];
 /// Puts the rows of each keyspace into one buffer, in the order of their stored keys. Every later step then reads memory
 /// in a row, which takes a fraction of the time that rows with an allocation each do.
 fn encode(writes: Vec<Write>, keys: KeyForm) -> Spaces<Vec<u8>> {
-    let (mut trees, mut key) = (Vec::new(), Vec::new());
+    let mut trees = Vec::new();
+    let mut key = Vec::new();
     let mut writes = writes.into_iter().peekable();
     while let Some(tree) = writes.peek().map(|write| write.tree) {
         let mut encoded = RowWriter::new(VERSION);
@@ -182,7 +185,8 @@ fn rows(encoded: &[u8]) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
 fn save(path: &Path, spaces: Spaces<&[u8]>, number: u64) -> io::Result<()> {
     let head =
         spaces.iter().fold(RowWriter::new(VERSION).int(number), |head, rows| head.int(rows.len() as u64));
-    let (mut file, mut sum) = (File::create(path)?, Xxh3::new());
+    let mut file = File::create(path)?;
+    let mut sum = Xxh3::new();
     for piece in [&head.finish()[..]].into_iter().chain(spaces) {
         sum.update(piece);
         file.write_all(piece)?;
@@ -194,7 +198,8 @@ fn save(path: &Path, spaces: Spaces<&[u8]>, number: u64) -> io::Result<()> {
 fn decode(content: &[u8]) -> Option<(Spaces<&[u8]>, u64)> {
     let (content, _) = content.split_last_chunk().filter(|(all, sum)| xxh3_64(all).to_le_bytes() == **sum)?;
     let mut from = RowReader::new(content, VERSION)?;
-    let (number, lengths) = (from.int()?, Space::ALL.map(|_| from.int()));
+    let number = from.int()?;
+    let lengths = Space::ALL.map(|_| from.int());
     let spaces: Option<Vec<_>> =
         lengths.into_iter().map(|length| from.fixed(length?.try_into().ok()?)).collect();
     Some((spaces?.try_into().ok()?, number))

@@ -35,7 +35,8 @@ pub(super) fn read(
     // Reads the next part, and returns how many came after it.
     let read_part = || -> Result<usize, StoreError> {
         let mut parts = parts.lock();
-        let (part, left) = (parts.next().unwrap_or_default(), parts.len());
+        let part = parts.next().unwrap_or_default();
+        let left = parts.len();
         drop(parts);
         for (key, value) in part {
             **value = get(key)?;
@@ -76,7 +77,8 @@ mod tests {
 
     #[test]
     fn slow_reads_are_shared_among_threads_and_keep_their_order() {
-        let (keys, threads) = (keys(200), Mutex::new(HashSet::new()));
+        let keys = keys(200);
+        let threads = Mutex::new(HashSet::new());
         let values = read(&Vec::from_iter(keys.iter().rev().map(|key| &key[..])), |key| {
             threads.lock().insert(thread::current().id());
             // The first part is slow. The next one lasts until another thread has joined in.

@@ -45,7 +45,8 @@ impl BuildPurpose {
     /// Parses the contents of the `BUILDING` marker file.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let mut lines = text.lines();
-        let (purpose, source) = (lines.next()?, lines.next().unwrap_or_default().to_owned());
+        let purpose = lines.next()?;
+        let source = lines.next().unwrap_or_default().to_owned();
         Some(match purpose {
             "import" => Self::Import { source },
             "restore" => Self::Restore { source },

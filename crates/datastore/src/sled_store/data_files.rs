@@ -33,7 +33,8 @@ impl DataFiles {
     /// it starts.
     pub(super) fn of(folder: &Path) -> Result<Self, StoreError> {
         durable_file::sync_all(folder)?;
-        let (log_path, blobs) = (folder.join(LOG), folder.join(BLOBS));
+        let log_path = folder.join(LOG);
+        let blobs = folder.join(BLOBS);
         let log = File::open(&log_path).map_err(|error| StoreError::io("open", &log_path, error))?;
         let synced = durable_file::entries(&blobs)?.into_iter().collect();
         Ok(Self { log_path, log, blobs, synced: Mutex::new(synced), has_failed: AtomicBool::new(false) })

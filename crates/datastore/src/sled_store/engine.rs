@@ -53,7 +53,8 @@ impl Engine {
         match tree.call("read", |tree| tree.get(LAYOUT_KEY))?.as_deref() {
             Some([LAYOUT]) => {}
             Some([found, ..]) => {
-                let (found, supported) = (u32::from(*found), u32::from(LAYOUT));
+                let found = u32::from(*found);
+                let supported = u32::from(LAYOUT);
                 return Err(StoreError::NewerFormat { path: folder.to_owned(), found, supported });
             }
             Some([]) => return Err(damaged("the version of its layout cannot be read")),
@@ -240,7 +241,8 @@ impl Engine {
         while page.len() < limit {
             let next = match (held.peek(), over.peek()) {
                 (Some(Ok((held, _))), Some((over, _))) => {
-                    let (held, over): (&[u8], &[u8]) = (held, over);
+                    let held: &[u8] = held;
+                    let over: &[u8] = over;
                     if backwards { over.cmp(held) } else { held.cmp(over) }
                 }
                 (Some(_), _) => Ordering::Less,

@@ -22,7 +22,8 @@ pub(super) struct Waker {
 impl Waker {
     pub(super) fn start(tree: &Db, folder: &Path) -> Result<Self, StoreError> {
         let (stop, stopped) = mpsc::channel();
-        let (tree, place) = (tree.clone(), folder.to_owned());
+        let tree = tree.clone();
+        let place = folder.to_owned();
         let look = move || {
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 if tree.context.global_error().is_err() {

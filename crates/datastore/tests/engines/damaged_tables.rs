@@ -70,7 +70,8 @@ fn change_bytes(engine: EngineKind) {
     let part = if engine == EngineKind::Fjall { "db/keyspaces" } else { "sled" };
     files_below(&image.path().join(part), &mut files);
     files.sort();
-    let (mut errors, mut unharmed) = (0, 0);
+    let mut errors = 0;
+    let mut unharmed = 0;
     for file in files {
         let name = file.strip_prefix(image.path()).unwrap();
         let len = read_written(&file).len();

@@ -58,7 +58,8 @@ fn leave_out_each(engine: EngineKind, is_closed: bool) {
     let whole = tempfile::tempdir().unwrap();
     make(engine, whole.path(), is_closed);
     for path in below(whole.path()) {
-        let (root, name) = (tempfile::tempdir().unwrap(), path.strip_prefix(whole.path()).unwrap());
+        let root = tempfile::tempdir().unwrap();
+        let name = path.strip_prefix(whole.path()).unwrap();
         copy_folder(whole.path(), root.path());
         let missing = root.path().join(name);
         fs::remove_file(&missing).or_else(|_| fs::remove_dir_all(&missing)).unwrap();

@@ -79,11 +79,15 @@ impl Node {
         if let Err(error) = store.restore_roots() {
             tracing::warn!(target: "node", %error, "cannot restore the roots of the file systems");
         }
-        let (readers, writers) = (Arc::new(Semaphore::new(THREADS)), Arc::new(Semaphore::new(THREADS)));
-        let (public, upkeep, deferral) = (Arc::<OnceLock<_>>::default(), Arc::default(), Arc::default());
+        let readers = Arc::new(Semaphore::new(THREADS));
+        let writers = Arc::new(Semaphore::new(THREADS));
+        let public = Arc::<OnceLock<_>>::default();
+        let upkeep = Arc::default();
+        let deferral = Arc::default();
         let changes = changes::batches(store.clone(), public.clone());
         let small_uploads = upload::batches(store.clone(), public.clone());
-        let (checkers, liveness) = (Semaphore::new(THREADS / 2).into(), Semaphore::new(1).into());
+        let checkers = Semaphore::new(THREADS / 2).into();
+        let liveness = Semaphore::new(1).into();
         Ok(Self {
             store,
             public,
@@ -218,8 +222,10 @@ impl Node {
         turn: impl Future<Output: Send + 'static>,
         work: impl FnOnce(&BlockStore, &Cancel) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let (store, cancel) = (self.store.clone(), Cancel::default());
-        let (_cancels, work) = (cancel.on_drop(), Box::new(work));
+        let store = self.store.clone();
+        let cancel = Cancel::default();
+        let _cancels = cancel.on_drop();
+        let work = Box::new(work);
         self.unless_hanging(async {
             let turn = turn.await;
             self.threads.run(move || (work(&store, &cancel), turn).0).await
@@ -243,7 +249,8 @@ impl ContentBlocks for Node {
     }
 
     fn known_leaves(&self, cids: &[LongCid]) -> BoxFuture<'_, Vec<bool>> {
-        let (count, cids) = (cids.len(), cids.to_vec());
+        let count = cids.len();
+        let cids = cids.to_vec();
         let known = self.read(move |store| cids.iter().map(|cid| store.has_leaf(cid)).collect());
         Box::pin(known.map(move |known| known.unwrap_or_else(|_| vec![false; count])))
     }

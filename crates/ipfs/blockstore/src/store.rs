@@ -32,6 +32,7 @@ mod pack_copy;
 mod pack_file;
 mod pack_scan;
 mod packs;
+mod pending_upkeep;
 mod pins;
 mod prefetch;
 mod presence;
@@ -50,6 +51,7 @@ mod unclaimed;
 mod unshared;
 mod upkeep;
 mod uploads;
+mod verification;
 mod walk;
 mod wanted;
 
@@ -82,13 +84,13 @@ use disk::Disk;
 use disks::Disks;
 use packs::Packs;
 use parking_lot::{Mutex, MutexGuard};
+use pending_upkeep::PendingUpkeep;
 use pins::Pinning;
 use put_log::PutLog;
 use rows::Pack;
 use rows::{LOCATIONS, Location, META};
 use space::Space;
 use std::{path::Path, sync::Arc};
-use upkeep::PendingUpkeep;
 use uploads::Uploads;
 
 const PACKS_FOLDER: &str = "packs";
@@ -159,7 +161,8 @@ impl BlockStore {
     }
 
     pub(crate) fn get_many(&self, cids: &[LongCid], bytes: usize) -> Result<Vec<Bytes>> {
-        let (mut blocks, mut read) = (Vec::new(), 0);
+        let mut blocks = Vec::new();
+        let mut read = 0;
         for cid in cids {
             let Some(block) = self.get(cid)? else { break };
             read += block.len();

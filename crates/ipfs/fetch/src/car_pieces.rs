@@ -78,7 +78,8 @@ impl CarPieces {
         progress: impl Fn() -> u64,
         attempt: impl Fn() -> BoxFuture<'a, Result<(), IpfsError>>,
     ) -> Result<(), IpfsError> {
-        let (root, mut arrivals) = (request.cid, self.arrivals.subscribe());
+        let root = request.cid;
+        let mut arrivals = self.arrivals.subscribe();
         let outcome = loop {
             tokio::select! {
                 biased;
@@ -103,7 +104,8 @@ impl CarPieces {
         if !self.roots.lock().iter().any(is_impatient) {
             return pending().await;
         }
-        let (mut before, mut still) = (progress(), Duration::ZERO);
+        let mut before = progress();
+        let mut still = Duration::ZERO;
         loop {
             let step = Duration::from_secs(1);
             sleep(step).await;

@@ -63,7 +63,8 @@ impl Download {
             self.waste += data.len().max(LEAST_WASTE);
             if let Some(cid) = self.wanted.remove(&version_1(cid)) {
                 let is_stored = local.has_block(cid).await.unwrap_or(false);
-                (self.has_worked, self.waste) = (true, if is_stored { self.waste } else { 0 });
+                self.has_worked = true;
+                self.waste = if is_stored { self.waste } else { 0 };
                 return Some(Arrived { block: ContentBlock { cid, data }, is_stored });
             }
         }

@@ -81,7 +81,8 @@ impl FetchingConnector {
     /// Supplies Kubo with the blocks that are on embedded nodes. It gets the others by itself. `reader` must read from
     /// `inner` and `peers`.
     pub fn kubo(inner: Arc<dyn IpfsConnector>, reader: Arc<ContentReader>, peers: ContentPeers) -> Self {
-        let (pieces, (strangers, small, measured)) = (CarPieces::new(inner.clone()), Default::default());
+        let pieces = CarPieces::new(inner.clone());
+        let (strangers, small, measured) = Default::default();
         Self {
             verified: inner.clone(),
             kind: Kind::Kubo(Arc::new(rot::Rot::new(inner.clone(), reader.clone()))),
@@ -280,7 +281,9 @@ impl FetchingConnector {
         request: &IpfsPinRequest,
         progress: &Progress,
     ) -> BoxStream<'static, ContentBlock> {
-        let (mut pause, mut stalls, mut reports) = (SEARCHES.first, 0, progress.reports());
+        let mut pause = SEARCHES.first;
+        let mut stalls = 0;
+        let mut reports = progress.reports();
         loop {
             sleep(pause).await;
             // Fetching what is new is cheap. A full walk reads everything that Kubo has of the DAG, so it waits for a stall.

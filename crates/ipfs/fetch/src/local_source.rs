@@ -39,7 +39,8 @@ pub(crate) async fn read_stored(
     }
     // Mostly all are stored, or none.
     let first = store.get_blocks(cids.to_vec(), MAX_BLOCK).await.unwrap_or_default();
-    let (rest, mut bytes) = (&cids[first.len()..], first.iter().map(Bytes::len).sum::<usize>());
+    let rest = &cids[first.len()..];
+    let mut bytes = first.iter().map(Bytes::len).sum::<usize>();
     let mut answers = Vec::from_iter(first.into_iter().map(|block| Ok(Some(block))));
     if rest.is_empty() || bytes >= MAX_BLOCK {
         return answers;
@@ -127,7 +128,8 @@ struct Walker<'a> {
 impl Walker<'_> {
     async fn walk(&mut self, selectors: &[Selector]) -> Option<()> {
         for Selector { root, path, scope } in selectors {
-            let (mut resolver, mut end) = (Resolver::new(root, path), *root);
+            let mut resolver = Resolver::new(root, path);
+            let mut end = *root;
             loop {
                 match resolver.step().ok()? {
                     Step::Need(cid) => resolver.supply(self.visit(cid).await?).ok()?,

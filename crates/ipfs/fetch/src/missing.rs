@@ -63,8 +63,9 @@ impl Missing {
         local: Arc<dyn ContentBlocks>,
         session: &ReadSession,
     ) -> Self {
-        let (root, is_recursive, session) =
-            (cid_format::lengthen(&root), depth != PinDepth::DIRECT, session.clone().filling_store());
+        let root = cid_format::lengthen(&root);
+        let is_recursive = depth != PinDepth::DIRECT;
+        let session = session.clone().filling_store();
         let mut ahead = session.read_ahead(&root, depth.into());
         if session
             .outside
@@ -79,7 +80,8 @@ impl Missing {
             };
         }
         let (root_data, download, vain_downloads, unavailable, last_source) = Default::default();
-        let (walk, patience) = (Walk::new(root, is_recursive), Duration::MAX);
+        let walk = Walk::new(root, is_recursive);
+        let patience = Duration::MAX;
         Self {
             root,
             root_data,
@@ -111,7 +113,9 @@ impl Missing {
     /// Returns the blocks that can be fetched, as they arrive; `None` if there is none. The stream ends with the root, as
     /// an upload does, so that pinning the root releases the blocks.
     pub(crate) async fn fetch(mut self) -> Option<BoxStream<'static, ContentBlock>> {
-        let (first, cid, data) = (Box::pin(self.next()).await?, self.root, self.root_data.clone());
+        let first = Box::pin(self.next()).await?;
+        let cid = self.root;
+        let data = self.root_data.clone();
         let rest = stream::unfold(Box::new(self), async |mut missing| Some((missing.next().await?, missing)));
         let root =
             async move { stream::iter(data.get().map(|data| ContentBlock { cid, data: data.clone() })) };

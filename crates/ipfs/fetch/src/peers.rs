@@ -122,7 +122,8 @@ pub struct ContentPeers {
 impl ContentPeers {
     /// Looks `root` up in the store. Also tries the CIDv0 of a CIDv1, which is what subdomains have.
     async fn look_up(&self, root: LongCid, find: fn(&dyn Snapshot, &PinKey) -> Option<Pin>) -> Option<Pin> {
-        let (store, cid) = (self.store.clone(), cid_format::shorten(&root)?);
+        let store = self.store.clone();
+        let cid = cid_format::shorten(&root)?;
         let v0 = Cid::new_v0(*cid.hash()).ok().filter(|v0| *v0 != cid && v0.codec() == cid.codec());
         let read = move || {
             let view = store.snapshot().ok()?;
@@ -144,7 +145,8 @@ impl ContentPeers {
     async fn has_unreachable_pins(&self) -> bool {
         let Self { store, hosts, network, .. } = self.clone();
         let search = move || {
-            let (view, local) = (store.snapshot().ok()?, hosts.local());
+            let view = store.snapshot().ok()?;
+            let local = hosts.local();
             let counters = Counters::load(&*view).ok()?;
             let everywhere = counters.get(Counter::Everywhere);
             let lacks_pins = counters.get(Counter::State(TrackedState::Pinned))

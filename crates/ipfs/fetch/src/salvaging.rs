@@ -33,8 +33,10 @@ pub async fn salvage(
 ) -> Result<BTreeSet<LongCid>, IpfsError> {
     let (sender, mut receiver) = mpsc::channel(1);
     let walk = async move {
-        let (mut walk, mut gaps, mut last, mut has_sent) =
-            (walk_of(root, depth), BTreeSet::new(), None, false);
+        let mut walk = walk_of(root, depth);
+        let mut gaps = BTreeSet::new();
+        let mut last = None;
+        let mut has_sent = false;
         let session = reader.session(Some(lengthen(&root))).background(Priority::AtRisk);
         let mut ahead = session.read_ahead(&lengthen(&root), depth.into());
         while let Some(cid) = walk.next() {

@@ -50,7 +50,8 @@ fn below_node(block: &Bytes, scope: &DagScope) -> Option<Vec<Upcoming>> {
         node.links.sort_by_key(|link| is_shard(link.name));
     }
     let (data, sizes) = message.map(|message| (message.data, message.block_sizes)).unwrap_or_default();
-    let (mut end, mut found) = (data.map_or(0, |data| data.len() as u64), Vec::new());
+    let mut end = data.map_or(0, |data| data.len() as u64);
+    let mut found = Vec::new();
     for (place, link) in node.links.iter().enumerate() {
         let cid = LongCid::read_bytes(link.cid).ok()?;
         let scope = match scope {

@@ -164,7 +164,10 @@ mod tests {
         let options = Options { chunker: "size-100".parse::<Chunker>().unwrap(), ..Options::default() };
         let content = Vec::from_iter((0..520u32).map(|at| (at / 3) as u8));
         let new = || UploadedFile::new(b"a".into(), &options, Attributes::default());
-        let (mut file, mut plain, mut source, mut adopted) = (new(), new(), &content[..], Vec::new());
+        let mut file = new();
+        let mut plain = new();
+        let mut source = &content[..];
+        let mut adopted = Vec::new();
         for length in [100, 30, 100, 70, 100, 120] {
             let mut rest = file.adopt(Chunk::read(&mut source, length).unwrap()).await.unwrap();
             adopted.push(rest.is_empty());

@@ -37,7 +37,8 @@ pub fn records_in_log(file: &[u8]) -> Vec<IpnsRecord> {
 pub fn records_in_table(file: &[u8]) -> Option<Vec<IpnsRecord>> {
     let mut footer = file.last_chunk::<FOOTER>()?.strip_suffix(&MAGIC)?;
     let _filters = (number(&mut footer)?, number(&mut footer)?);
-    let (mut records, mut is_past) = (Vec::new(), false);
+    let mut records = Vec::new();
+    let mut is_past = false;
     // The index has a key for each block, at or after its last.
     each_entry(&block_at(file, footer)?, &mut |last, place| {
         if is_past || last < PREFIX {
@@ -83,7 +84,9 @@ fn each_entry(block: &[u8], visit: &mut impl FnMut(&[u8], &[u8]) -> Option<()>) 
     let mut rest = &block[..block.len().checked_sub(little_endian(restarts).checked_mul(4)?)?];
     let mut key = Vec::new();
     while !rest.is_empty() {
-        let (shared, own, value) = (number(&mut rest)?, number(&mut rest)?, number(&mut rest)?);
+        let shared = number(&mut rest)?;
+        let own = number(&mut rest)?;
+        let value = number(&mut rest)?;
         key.truncate(shared);
         key.extend_from_slice(rest.split_off(..own)?);
         // A key ends with the number of its write.
@@ -93,7 +96,8 @@ fn each_entry(block: &[u8], visit: &mut impl FnMut(&[u8], &[u8]) -> Option<()>) 
 }
 
 fn unpack_snappy(mut packed: &[u8]) -> Option<Vec<u8>> {
-    let (size, mut block) = (number(&mut packed).filter(|size| *size <= MAX_BLOCK)?, Vec::new());
+    let size = number(&mut packed).filter(|size| *size <= MAX_BLOCK)?;
+    let mut block = Vec::new();
     while block.len() < size {
         let mut next = |bytes: usize| packed.split_off(..bytes).map(little_endian);
         let tag = next(1)?;

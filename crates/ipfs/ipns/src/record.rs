@@ -132,7 +132,9 @@ impl IpnsRecord {
         let data: Data<'_> =
             serde_ipld_dagcbor::from_slice(&entry.data).map_err(|_| RecordError::Malformed)?;
         let Entry { value, validity, .. } = entry;
-        let (ttl, sequence, validity_type) = (entry.ttl(), entry.sequence(), entry.validity_type());
+        let ttl = entry.ttl();
+        let sequence = entry.sequence();
+        let validity_type = entry.validity_type();
         let has_v1 = !value.is_empty() || !entry.signature_v1.is_empty();
         if has_v1 && data != (Data { ttl, value, sequence, validity, validity_type }) {
             return Err(RecordError::Inconsistent);
@@ -175,7 +177,9 @@ impl IpnsRecord {
 
     /// Makes the bytes of a record, for readers of both versions. `valid_until` is in RFC 3339.
     pub fn sign(key: &dyn Signer, value: &str, sequence: u64, valid_until: &str, ttl: Duration) -> Vec<u8> {
-        let (value, validity, ttl) = (value.as_bytes(), valid_until.as_bytes(), ttl.as_nanos() as u64);
+        let value = value.as_bytes();
+        let validity = valid_until.as_bytes();
+        let ttl = ttl.as_nanos() as u64;
         let data = Data { ttl, value, sequence, validity, validity_type: 0 };
         Entry {
             value: value.to_vec(),

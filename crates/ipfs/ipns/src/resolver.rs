@@ -167,7 +167,9 @@ impl Resolver {
         path: &[u8],
         find: &FindRecord<'_>,
     ) -> Result<Resolved, NameError> {
-        let (mut name, mut path, mut ttl) = (first.clone(), path.to_vec(), Duration::MAX);
+        let mut name = first.clone();
+        let mut path = path.to_vec();
+        let mut ttl = Duration::MAX;
         for _ in 0..MAX_CHAIN {
             if self.denylist.denies_name(&name, &path) {
                 return Err(NameError::Denied(name));
@@ -236,7 +238,8 @@ impl Resolver {
     /// # Errors
     /// When there is none, or the key is denied.
     pub async fn record(&self, key: PeerId) -> Result<IpnsRecord, NameError> {
-        let (name, stored) = (IpnsName::Key(key), async { self.sources.cluster()?.record(key).await }.await);
+        let name = IpnsName::Key(key);
+        let stored = async { self.sources.cluster()?.record(key).await }.await;
         if self.denylist.denies_name(&name, b"") {
             return Err(NameError::Denied(name));
         }

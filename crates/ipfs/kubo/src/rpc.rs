@@ -173,7 +173,9 @@ impl Rpc {
 
     /// Makes the error for a call that missed its deadline.
     pub(crate) fn too_late(&self, path: &str, deadline: Deadline) -> IpfsError {
-        let (node, path, after) = (self.node.clone(), path.to_owned(), deadline.after);
+        let node = self.node.clone();
+        let path = path.to_owned();
+        let after = deadline.after;
         if deadline.stall {
             IpfsError::Stalled { node, path, after }
         } else {
@@ -281,7 +283,8 @@ impl Answer<'_> {
                 Ok(None) | Err(_) => break,
             }
         }
-        let (path, status) = (self.path.to_owned(), status.as_u16());
+        let path = self.path.to_owned();
+        let status = status.as_u16();
         match serde_json::from_slice::<ErrorAnswer>(&start) {
             Ok(ErrorAnswer { message }) => IpfsError::from_daemon(path, status, message),
             Err(_) => {

@@ -105,7 +105,8 @@ fn root_cause(error: reqwest::Error) -> String {
     while let Some(source) = root.source() {
         root = source;
     }
-    let (http, kind) = (root.downcast_ref::<hyper::Error>(), root.downcast_ref().map(io::Error::kind));
+    let http = root.downcast_ref::<hyper::Error>();
+    let kind = root.downcast_ref().map(io::Error::kind);
     if http.is_some_and(hyper::Error::is_incomplete_message) || kind == Some(io::ErrorKind::UnexpectedEof) {
         "the connection was closed before the response was complete".to_owned()
     } else if http.is_some_and(hyper::Error::is_parse)

@@ -82,7 +82,8 @@ impl Dag {
             return Ok(known.clone());
         }
         let block = self.block(cid).await?;
-        let (length, node) = (block.len() as u64, Node::decode(cid, block)?);
+        let length = block.len() as u64;
+        let node = Node::decode(cid, block)?;
         let cumulative_size = node.entries.iter().fold(length, |sum, entry| sum.saturating_add(entry.size));
         let loaded = (Link { cid: *cid, cumulative_size }, Arc::new(node));
         self.recent.truncate(REMEMBERED - 1);
@@ -148,7 +149,9 @@ impl Dag {
     /// If a block is missing or invalid, or there is no room.
     pub async fn fetch(&mut self, root: &LongCid, is_charged: bool) -> Result<Link> {
         let (root, _) = self.load(root).await?;
-        let (mut waiting, mut seen, hasher) = (vec![root], HashSet::new(), RandomState::new());
+        let mut waiting = vec![root];
+        let mut seen = HashSet::new();
+        let hasher = RandomState::new();
         while !waiting.is_empty() {
             let links = waiting.split_off(waiting.len().saturating_sub(FETCHED_AT_ONCE));
             let blocks = try_join_all(Vec::from_iter(links.iter().map(|link| self.block(&link.cid)))).await?;

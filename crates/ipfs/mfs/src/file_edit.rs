@@ -40,7 +40,8 @@ impl<'a> FileEdit<'a> {
     ) -> Result<Self> {
         let root = file.cloned().unwrap_or_else(|| Node::empty(Kind::File, format));
         root.check_file()?;
-        let (format, has_raw_leaves) = (root.format, raw_leaves.unwrap_or(root.format != Format::Version0));
+        let format = root.format;
+        let has_raw_leaves = raw_leaves.unwrap_or(root.format != Format::Version0);
         Ok(Self {
             dag,
             root,
@@ -63,7 +64,8 @@ impl<'a> FileEdit<'a> {
         if self.root.size() == 0 {
             return Ok(());
         }
-        let (mut above, mut node) = (Vec::new(), self.root.clone());
+        let mut above = Vec::new();
+        let mut node = self.root.clone();
         while let Some(first) = node.message.block_sizes.iter().position(|size| *size > 0) {
             let part = part_of(self.dag, &node, first, above.len()).await?;
             node.message.data.take_if(|data| !data.is_empty());
@@ -162,7 +164,8 @@ fn overwrite<'a>(
     Box::pin(async move {
         let mut start = node.data().len() as u64;
         if offset < start {
-            let (mut data, count) = (node.data().to_vec(), bytes.len().min((start - offset) as usize));
+            let mut data = node.data().to_vec();
+            let count = bytes.len().min((start - offset) as usize);
             bytes.copy_to_slice(&mut data[offset as usize..][..count]);
             node.message.data = Some(data.into());
         }

@@ -15,7 +15,8 @@ pub(crate) async fn find(dag: &mut Dag, folder: &Node, name: &[u8]) -> Result<Op
 
 /// Adds or replaces an entry, or removes it if there is no `link`.
 pub(crate) async fn set(dag: &mut Dag, folder: &mut Node, name: &[u8], link: Option<&Link>) -> Result<()> {
-    let (entry, attributes) = (link.map(|link| Entry::new(name, link)), folder.message.attributes);
+    let entry = link.map(|link| Entry::new(name, link));
+    let attributes = folder.message.attributes;
     if folder.message.kind == Kind::Shard {
         let may_be_small = entry.is_none() && !shard::is_huge(dag, folder, name).await?;
         shard::set(dag, folder, 0, name, entry).await?;

@@ -14,7 +14,8 @@ pub const TARGETS: [Target; 1] = [("files", |bytes| _ = edit(bytes).now_or_never
 /// Takes `bytes` as a path, and as a block. Its links reach further blocks by inlining them.
 async fn edit(bytes: &[u8]) -> Result<()> {
     let _ = String::from_utf8_lossy(bytes).parse::<FilePath>();
-    let (memory, format) = (Memory::default(), Format::Version0);
+    let memory = Memory::default();
+    let format = Format::Version0;
     let cid = format.cid(DAG_PB, bytes);
     memory.0.lock().blocks.insert(cid, Bytes::copy_from_slice(bytes));
     let mut tree = Tree::lock(memory.dag()).await?;

@@ -38,7 +38,8 @@ impl<'a> Merge<'a> {
         earlier: Option<LongCid>,
     ) -> BoxFuture<'_, Result<Link>> {
         Box::pin(async move {
-            let (mut reader, earlier) = (FolderReader::new(&theirs), self.as_folder(earlier).await);
+            let mut reader = FolderReader::new(&theirs);
+            let earlier = self.as_folder(earlier).await;
             if earlier.as_ref().is_some_and(|earlier| earlier.message.attributes == ours.message.attributes) {
                 ours.message.attributes = self.dag.load(&theirs).await?.1.message.attributes;
             }

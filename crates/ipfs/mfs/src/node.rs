@@ -137,7 +137,9 @@ impl Node {
     /// A raw block has no room for attributes, so it becomes a node.
     pub(crate) fn attributes_mut(&mut self) -> &mut Attributes {
         if self.is_raw {
-            (self.is_raw, self.format, self.message.kind) = (false, Format::Version0, Kind::File);
+            self.is_raw = false;
+            self.format = Format::Version0;
+            self.message.kind = Kind::File;
         }
         &mut self.message.attributes
     }

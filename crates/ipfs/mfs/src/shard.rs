@@ -48,7 +48,8 @@ fn occupant(shard: &Node, depth: u32, name: &[u8]) -> Result<Option<Entry>> {
 }
 
 pub(crate) async fn find(dag: &mut Dag, top: &Node, name: &[u8]) -> Result<Option<LongCid>> {
-    let (mut found, mut depth) = (occupant(top, 0, name)?, 0);
+    let mut found = occupant(top, 0, name)?;
+    let mut depth = 0;
     while let Some(below) = found.take_if(|found| found.name.is_empty()) {
         depth += 1;
         found = occupant(&dag.load(&below.cid()).await?.1, depth, name)?;
@@ -100,7 +101,8 @@ pub(crate) fn of(dag: &mut Dag, entries: Vec<Entry>, format: Format) -> Result<N
 }
 
 fn build(dag: &mut Dag, entries: Vec<Entry>, depth: u32, fanout: Fanout, format: Format) -> Result<Node> {
-    let (mut shard, mut slots) = (Node::empty(Kind::Shard, format), BTreeMap::<_, Vec<_>>::new());
+    let mut shard = Node::empty(Kind::Shard, format);
+    let mut slots = BTreeMap::<_, Vec<_>>::new();
     for entry in entries {
         slots.entry(prefix_of(&entry.name, depth, fanout)?).or_default().push(entry);
     }
@@ -123,7 +125,8 @@ fn gather(dag: &mut Dag, entries: Vec<Entry>, depth: u32, fanout: Fanout, format
 /// Sorts the links, and notes the occupied slots as the bits of a big-endian number.
 fn finish(shard: &mut Node, fanout: Fanout) -> Result<()> {
     shard.entries.sort_by(|one, other| one.name.cmp(&other.name));
-    let (mut bits, digits) = (vec![0_u8; fanout.get() / 8], hamt::prefix(0, fanout).len());
+    let mut bits = vec![0_u8; fanout.get() / 8];
+    let digits = hamt::prefix(0, fanout).len();
     for link in &shard.entries {
         let slot =
             link.name.get(..digits).and_then(|hex| usize::from_str_radix(str::from_utf8(hex).ok()?, 16).ok());
@@ -131,7 +134,8 @@ fn finish(shard: &mut Node, fanout: Fanout) -> Result<()> {
         bits[slot / 8] |= 1 << (slot % 8);
     }
     shard.message.data = Some(bits.into_iter().rev().skip_while(|byte| *byte == 0).collect());
-    (shard.message.hash_type, shard.message.fanout) = (Some(hamt::HASH_TYPE), Some(fanout.get() as u64));
+    shard.message.hash_type = Some(hamt::HASH_TYPE);
+    shard.message.fanout = Some(fanout.get() as u64);
     Ok(())
 }
 
@@ -148,7 +152,10 @@ pub(crate) async fn is_huge(dag: &mut Dag, top: &Node, name: &[u8]) -> Result<bo
 
 /// Returns all entries, unless they weigh more than `limit`. It stops reading as soon as that is certain.
 pub(crate) async fn entries_within(dag: &mut Dag, top: &Node, limit: usize) -> Result<Option<Vec<Entry>>> {
-    let (mut entries, mut unread, mut weight, mut links) = (Vec::new(), VecDeque::new(), 0, contents(top)?);
+    let mut entries = Vec::new();
+    let mut unread = VecDeque::new();
+    let mut weight = 0;
+    let mut links = contents(top)?;
     // Only a malformed folder has more shards.
     for _ in 0..limit / 8 {
         for link in links {

@@ -18,7 +18,9 @@ async fn a_change_among_100_000_entries_costs_the_depth_of_its_path() {
     let folder = shard::of(&mut tree.dag, entries, Format::Version0).unwrap();
     let folder = tree.dag.add_node(folder);
     tree.insert(&"/big".parse().unwrap(), folder, None).await.unwrap();
-    let (before, mut after, mut most) = (tree.commit(Flushed).await.unwrap(), None, [0, 0]);
+    let before = tree.commit(Flushed).await.unwrap();
+    let mut after = None;
+    let mut most = [0, 0];
     for number in 99_980..100_020 {
         for link in if number < 100_000 { [None, Some(link)] } else { [Some(link), None] } {
             memory.0.lock().cost = [0, 0];

@@ -104,7 +104,8 @@ impl Tree {
             link = Some(self.dag.save(folder).await?);
         }
         let root = link.ok_or(Refused("cannot delete root"))?;
-        (self.root, self.size) = (root.cid, Some(root.cumulative_size));
+        self.root = root.cid;
+        self.size = Some(root.cumulative_size);
         Ok(())
     }
 

@@ -41,7 +41,8 @@ impl Trickle<'_> {
                 return Ok(());
             }
             if subtrees > 0 {
-                let (last, of_last) = (node.entries.len() - 1, depth - isize::from(level == 0));
+                let last = node.entries.len() - 1;
+                let of_last = depth - isize::from(level == 0);
                 if of_last != 1 {
                     let mut part = part_of(self.dag, node, last, level).await?;
                     self.append(&mut part, level + 1, of_last - 1).await?;
@@ -62,7 +63,9 @@ impl Trickle<'_> {
             let leaf =
                 self.dag.save(Node::leaf(data, node.format, self.has_raw_leaves || node.is_raw)).await?;
             node.entries.insert(0, Entry::new(&[], &leaf));
-            (node.is_raw, node.message.kind, node.message.data) = (false, Kind::File, None);
+            node.is_raw = false;
+            node.message.kind = Kind::File;
+            node.message.data = None;
         }
         Ok(())
     }

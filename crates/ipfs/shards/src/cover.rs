@@ -85,7 +85,8 @@ impl Cover {
     /// # Errors
     /// If they cannot be read.
     pub fn on_block(&mut self, block: &Block, is_in_shard: bool) -> Result<(), ReadError> {
-        let (links, before) = (entries(&block.cid, &block.data)?, self.open.len());
+        let links = entries(&block.cid, &block.data)?;
+        let before = self.open.len();
         if !is_in_shard {
             let is_interior = !links.is_empty();
             let cid = if is_interior { as_raw(&block.cid) } else { block.cid };

@@ -50,7 +50,8 @@ impl Cutter {
     /// # Errors
     /// If its links cannot be read.
     pub fn push(&mut self, block: Block) -> Result<Vec<Cut>, ReadError> {
-        let (mut cuts, links) = (Vec::new(), links(&block.cid, &block.data)?);
+        let mut cuts = Vec::new();
+        let links = links(&block.cid, &block.data)?;
         if let Some(leaf) = self.leaf.take_if(|leaf| links.is_empty() || links.contains(&leaf.cid)) {
             self.add_leaf(leaf, &mut cuts);
         }
@@ -104,7 +105,8 @@ impl Cutter {
     }
 
     fn add(&mut self, block: Block, below: u64) -> Cut {
-        let (key, length) = (self.fingerprints.of(&block.cid), block.data.len() as u64);
+        let key = self.fingerprints.of(&block.cid);
+        let length = block.data.len() as u64;
         self.bytes += length;
         self.blocks.insert(key);
         self.entries.insert(key, Entry { cid: block.cid, size: below + length });

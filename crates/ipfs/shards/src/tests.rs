@@ -40,7 +40,8 @@ impl Store {
 
     /// Returns the hashes of the blocks that pins of `entries` keep.
     fn pinned_by(&self, entries: impl IntoIterator<Item = LongCid>) -> BTreeSet<Vec<u8>> {
-        let (mut open, mut seen) = (Vec::from_iter(entries), BTreeSet::new());
+        let mut open = Vec::from_iter(entries);
+        let mut seen = BTreeSet::new();
         while let Some(cid) = open.pop() {
             if seen.insert(cid) {
                 open.extend(links(&cid, &self.get(&cid).data).unwrap());
@@ -55,7 +56,9 @@ impl Store {
 
     /// Ends a shard after each run of blocks, and checks that each shard pins exactly those that were sent to it.
     fn cut_runs<'a>(&self, runs: impl IntoIterator<Item = &'a [Block]>) -> Vec<List> {
-        let (mut cutter, mut sent, mut lists) = (Cutter::new(LIMIT), BTreeSet::new(), vec![List::default()]);
+        let mut cutter = Cutter::new(LIMIT);
+        let mut sent = BTreeSet::new();
+        let mut lists = vec![List::default()];
         let mut cuts = Vec::new();
         for blocks in runs {
             cuts.extend(blocks.iter().flat_map(|block| cutter.push(block.clone()).unwrap()));
@@ -99,7 +102,9 @@ impl Store {
 #[test]
 fn shards_pin_all_blocks_of_the_root_and_no_others() {
     for seed in 0..150 {
-        let (mut rng, mut store, mut order) = (StdRng::seed_from_u64(seed), Store::default(), Vec::new());
+        let mut rng = StdRng::seed_from_u64(seed);
+        let mut store = Store::default();
+        let mut order = Vec::new();
         let root = store.grow(&mut rng, 4, &mut order).cid;
         let entries = store.cover(root, &store.cut(&order));
         assert_eq!(store.pinned_by(entries), store.pinned_by([root]), "{seed}");

@@ -47,7 +47,8 @@ fn main() {
     let mut best = [f64::MAX; 9];
     for _ in 0..RUNS {
         for ((name, run), best) in all.iter().zip(&mut best) {
-            let (started, worked) = (Instant::now(), worked());
+            let started = Instant::now();
+            let worked = worked();
             run(&data);
             let is_alone = !name.contains("threads");
             let seconds = if is_alone { self::worked() - worked } else { started.elapsed().as_secs_f64() };
@@ -93,7 +94,8 @@ fn import(mut data: &[u8], options: &Options) {
 fn import_on_threads(mut data: &[u8], options: &Options) {
     let format = LeafFormat::new(options);
     thread::scope(|scope| {
-        let (mut chunks_in, mut leaves_out) = (Vec::new(), Vec::new());
+        let mut chunks_in = Vec::new();
+        let mut leaves_out = Vec::new();
         for _ in 0..2 {
             let (chunk_in, chunks) = mpsc::sync_channel::<Chunk>(WAITING);
             let (leaf_in, leaf_out) = mpsc::sync_channel(WAITING);
@@ -114,7 +116,8 @@ fn import_on_threads(mut data: &[u8], options: &Options) {
             }
             buffer.last_chunk().into_iter().for_each(|chunk| turns.next().unwrap().send(chunk).unwrap());
         });
-        let (mut tree, mut blocks) = (FileTree::new(options, Attributes::default()), VecDeque::new());
+        let mut tree = FileTree::new(options, Attributes::default());
+        let mut blocks = VecDeque::new();
         for leaves in leaves_out.iter().cycle() {
             let Ok(leaf) = leaves.recv() else { break };
             tree.push(leaf, &mut blocks).unwrap();

@@ -78,7 +78,8 @@ impl ChunkBuffer {
         self.buffer.truncate(self.end);
         if self.start > ROOM_BEFORE && self.buffer.capacity() < self.end + count + ROOM_BEHIND {
             self.buffer.drain(ROOM_BEFORE..self.start);
-            (self.start, self.end) = (ROOM_BEFORE, self.buffer.len());
+            self.start = ROOM_BEFORE;
+            self.end = self.buffer.len();
         }
         self.buffer.reserve(self.size.max(self.end + count + ROOM_BEHIND) - self.buffer.len());
         self.buffer.resize(self.end, 0);

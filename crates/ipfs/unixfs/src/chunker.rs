@@ -62,7 +62,8 @@ impl Chunker {
         if data.len() < min {
             return None;
         }
-        let (from, until) = (min.max(*scanned), max.min(data.len() + 1));
+        let from = min.max(*scanned);
+        let until = max.min(data.len() + 1);
         let end = match self.0 {
             Kind::Size(_) => None,
             Kind::Rabin { average, .. } => rabin::first_end(data, from, until, average),

@@ -24,7 +24,8 @@ pub fn car(bytes: &[u8]) {
 }
 
 fn read_car(bytes: &[u8], size: usize) -> (Vec<Block>, Result<(), String>) {
-    let (mut reader, mut blocks) = (CarReader::new(1 << 20), Vec::new());
+    let mut reader = CarReader::new(1 << 20);
+    let mut blocks = Vec::new();
     for piece in bytes.chunks(size.max(1)) {
         reader.push(piece);
         loop {

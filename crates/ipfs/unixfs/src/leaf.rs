@@ -166,7 +166,8 @@ impl LeafFormat {
 fn wrap(buffer: &mut Vec<u8>, kind: Kind) -> usize {
     let length = buffer.len() - ROOM_BEFORE;
     uint64::encode(3, &(length as u64), buffer);
-    let (mut before, mut message) = (Vec::with_capacity(ROOM_BEFORE), Vec::with_capacity(ROOM_BEFORE));
+    let mut before = Vec::with_capacity(ROOM_BEFORE);
+    let mut message = Vec::with_capacity(ROOM_BEFORE);
     uint64::encode(1, &(kind as u64), &mut message);
     put_header(&mut message, 2, length);
     put_header(&mut before, 1, message.len() + buffer.len() - ROOM_BEFORE);

@@ -112,7 +112,8 @@ mod tests {
 
     /// Follows `path` through one block, and returns the last CID that it yields.
     fn resolve(codec: u64, block: &[u8], path: &str) -> Result<Option<LongCid>, ReadError> {
-        let (mut resolver, mut last) = (Resolver::new(&cid(codec, 0), path), None);
+        let mut resolver = Resolver::new(&cid(codec, 0), path);
+        let mut last = None;
         loop {
             match resolver.step()? {
                 Step::Need(_) => resolver.supply(block.to_vec().into())?,
@@ -134,7 +135,8 @@ mod tests {
 
     #[test]
     fn links_and_paths_are_followed_at_any_depth() {
-        let (leaf, depth) = (cid(RAW, 1), 5000);
+        let leaf = cid(RAW, 1);
+        let depth = 5000;
         let link = format!(r#"{{ "\/" : "{leaf}" }}"#);
         let json =
             [r#"{"a": "{\"/\":\"x\"}", "b": [1e999, "#.repeat(depth), link, "]}".repeat(depth)].concat();

@@ -99,7 +99,8 @@ impl Tree {
                 None => {
                     let new = self.folders.len();
                     self.folders[folder].entries.add(name, Target::Folder(new));
-                    let (name, attributes) = (name.into(), Attributes::default());
+                    let name = name.into();
+                    let attributes = Attributes::default();
                     self.folders.push(Folder { name, attributes, entries: Entries::default() });
                     new
                 }

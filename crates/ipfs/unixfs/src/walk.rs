@@ -97,7 +97,9 @@ mod tests {
     #[test]
     fn a_shared_branch_is_visited_once_unless_the_walk_repeats() {
         let cid = |codec, number| LongCid::new_v1(codec, Multihash::wrap(0x12, &[number; 32]).unwrap());
-        let (root, branch, leaf) = (cid(0x129, 0), cid(0x129, 1), cid(cid_format::RAW, 2));
+        let root = cid(0x129, 0);
+        let branch = cid(0x129, 1);
+        let leaf = cid(cid_format::RAW, 2);
         let visited = |mut walk: Walk| {
             let mut visited = Vec::new();
             while let Some(cid) = walk.next() {

@@ -79,7 +79,8 @@ impl<'a> Authority<'a> {
             resumed
         } else {
             _ = fs::remove_file(&file);
-            let (order, key) = (self.validated_order(slot, http).await?, KeyPair::generate()?);
+            let order = self.validated_order(slot, http).await?;
+            let key = KeyPair::generate()?;
             let text =
                 serde_json::to_string(&StoredOrder { url: order.url().to_owned(), key: key.serialize_pem() })
                     .map_err(Error::from)?;
@@ -149,8 +150,8 @@ impl<'a> Authority<'a> {
     ) -> Result<Order, OrderError> {
         let identifier =
             |name: &String| name.parse().map_or_else(|_| Identifier::Dns(name.clone()), Identifier::Ip);
-        let (account, identifiers) =
-            (self.account(http).await?, Vec::from_iter(slot.subject.0.iter().map(identifier)));
+        let account = self.account(http).await?;
+        let identifiers = Vec::from_iter(slot.subject.0.iter().map(identifier));
         let mut order = replaced
             .and_then(Certificate::identifier)
             .into_iter()
@@ -162,7 +163,8 @@ impl<'a> Authority<'a> {
     }
 
     async fn account(&self, http: &Transport) -> Result<Account, OrderError> {
-        let (file, config) = (self.account_file.lock().await, &self.certificates.config);
+        let file = self.account_file.lock().await;
+        let config = &self.certificates.config;
         let builder = Account::builder_with_http(Box::new(http.clone()));
         // Nothing is lost with an account, so a damaged one is replaced.
         if let Ok(stored) = serde_json::from_slice(&Zeroizing::new(fs::read(&*file).unwrap_or_default())) {
@@ -197,7 +199,8 @@ impl<'a> Authority<'a> {
         records: &mut Vec<TxtRecord>,
         http: &Transport,
     ) -> Result<(), OrderError> {
-        let (config, name) = (&self.certificates.config, &slot.subject.0[0]);
+        let config = &self.certificates.config;
+        let name = &slot.subject.0[0];
         let program = config.dns_command_for(name);
         let mut authorizations = order.authorizations();
         while let Some(mut authorization) = authorizations.next().await.transpose()? {

@@ -51,10 +51,8 @@ impl Validity {
 /// Returns whether the first certificate in a PEM text is for `name`, which may be a wildcard.
 pub fn covers(text: &[u8], name: &str) -> bool {
     let check = || {
-        let (first, name) = (
-            CertificateDer::from_pem_slice(text).ok()?,
-            ServerName::try_from(name.replace('*', "any")).ok()?,
-        );
+        let first = CertificateDer::from_pem_slice(text).ok()?;
+        let name = ServerName::try_from(name.replace('*', "any")).ok()?;
         verify_server_name(&ParsedCertificate::try_from(&first).ok()?, &name).ok()
     };
     check().is_some()
@@ -96,7 +94,8 @@ mod tests {
     fn a_certificate_counts_only_for_its_names_and_with_its_key() {
         let make =
             || rcgen::generate_simple_self_signed(["*.a.example", "3fff::1"].map(String::from)).unwrap();
-        let (one, other) = (make(), make());
+        let one = make();
+        let other = make();
         let is_taken = |key: &rcgen::CertifiedKey<rcgen::KeyPair>, name: &str| {
             let pem = Zeroizing::new(key.signing_key.serialize_pem() + &one.cert.pem());
             Certificate::parse(pem, &Subject(vec![name.to_owned()])).is_some()

@@ -106,7 +106,8 @@ impl Certificates {
     /// Describes the certificates. First ends the backoff of the one named `retry`, or with `*` of all.
     pub fn states(&self, retry: Option<&str>) -> Vec<CertificateState> {
         let describe = |slot: &Arc<Slot>| {
-            let (name, due) = (slot.subject.to_string(), slot.due());
+            let name = slot.subject.to_string();
+            let due = slot.due();
             let mut state = slot.state.lock();
             if due <= now()
                 && (retry == Some("*") || (retry == Some(&name) && state.failures.may_retry(now())))
@@ -143,8 +144,9 @@ impl Certificates {
         let pem = certificate.pem.clone();
         {
             let state = &mut *slot.state.lock();
-            (state.certificate, state.suggested, state.failures) =
-                (Some(Arc::new(certificate)), None, Failures::default());
+            state.certificate = Some(Arc::new(certificate));
+            state.suggested = None;
+            state.failures = Failures::default();
         }
         match self.write(self.config.file(&slot.subject), pem).await {
             Ok(()) => {

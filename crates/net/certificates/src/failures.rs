@@ -76,13 +76,11 @@ impl Failures {
             }
             _ => (&mut self.own, |count| AFTER_OUTAGE.after(count)),
         };
-        let (count, cause, remedy) = (
-            failure.count.saturating_add(1),
-            plain(&error.to_string()).to_string(),
-            error.remedy().to_owned(),
-        );
-        let (changed, backoff_until) =
-            (now.0.max(failure.changed + 1), now.plus(backoff(count).min(limit)).0);
+        let count = failure.count.saturating_add(1);
+        let cause = plain(&error.to_string()).to_string();
+        let remedy = error.remedy().to_owned();
+        let changed = now.0.max(failure.changed + 1);
+        let backoff_until = now.plus(backoff(count).min(limit)).0;
         *failure = Failure { count, changed, backoff_until, retry_after: 0, cause, remedy };
         if let Some(delay) = retry_after {
             self.shared =
@@ -98,7 +96,8 @@ impl Failures {
     /// Ends the backoff at a user's request.
     pub(crate) fn retry(&mut self) {
         for failure in [&mut self.shared, &mut self.own, &mut self.dns] {
-            (failure.backoff_until, failure.changed) = (0, failure.changed + 1);
+            failure.backoff_until = 0;
+            failure.changed += 1;
         }
     }
 }

@@ -33,7 +33,8 @@ impl Certificates {
         let authority = &Authority::new(self, others);
         let listed = join_all(self.slots.iter().map(|slot| self.keep(slot, authority, others)));
         let of_sites = async {
-            let (mut running, mut stops) = (FuturesUnordered::new(), BTreeMap::<String, AbortHandle>::new());
+            let mut running = FuturesUnordered::new();
+            let mut stops = BTreeMap::<String, AbortHandle>::new();
             let mut stored = None;
             loop {
                 let mut wanted = sites();
@@ -78,12 +79,14 @@ impl Certificates {
     }
 
     async fn keep(&self, slot: &Slot, authority: &Authority<'_>, others: &dyn OtherPeers) {
-        let (mut stored, mut issued) = (slot.state.lock().failures.clone(), (0, UnixMillis(0)));
+        let mut stored = slot.state.lock().failures.clone();
+        let mut issued = (0, UnixMillis(0));
         let mut info = (None, Instant::now());
         self.update_served();
         loop {
             let certificate = slot.certificate();
-            let (validity, limit) = (certificate.as_ref().map(|it| it.validity), backoff_limit(slot));
+            let validity = certificate.as_ref().map(|it| it.validity);
+            let limit = backoff_limit(slot);
             if let Some(certificate) = certificate.filter(|_| info.0 != validity || info.1 <= Instant::now())
             {
                 let (suggested, again) = authority.renewal_info.ask(&certificate).await;
@@ -134,7 +137,9 @@ impl Certificates {
             }
             Err(failure) => failure,
         };
-        let (limit, cause, now) = (backoff_limit(slot), plain(&error.to_string()).to_string(), now());
+        let limit = backoff_limit(slot);
+        let cause = plain(&error.to_string()).to_string();
+        let now = now();
         let failures = &mut slot.state.lock().failures;
         let is_repeated = failures.last().is_some_and(|last| last.cause == cause);
         failures.add(&error, retry_after, limit, now);

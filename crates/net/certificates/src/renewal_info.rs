@@ -77,7 +77,7 @@ fn time_in_window(info: &Value, id: &str) -> Option<UnixMillis> {
         )
         .ok()
     };
-    let (start, chance) =
-        (seconds("start")?, u64::from_be_bytes(*access::hash(id.as_bytes()).first_chunk()?));
+    let start = seconds("start")?;
+    let chance = u64::from_be_bytes(*access::hash(id.as_bytes()).first_chunk()?);
     Some(UnixMillis(1000 * (start + chance.checked_rem(seconds("end")?.checked_sub(start)?)?)))
 }

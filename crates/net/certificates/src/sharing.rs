@@ -56,8 +56,8 @@ impl Certificates {
         let State { certificate, is_ordering, failures, .. } = slot.state.lock().clone();
         let is_same = directory == self.config.directory
             && certificate.as_ref().map_or(0, |ours| ours.validity.until.0) == until;
-        let (is_ordering, failure) =
-            (is_ordering || self.has_fresh_order(slot), is_same.then_some(failures.shared));
+        let is_ordering = is_ordering || self.has_fresh_order(slot);
+        let failure = is_same.then_some(failures.shared);
         let newer =
             certificate.filter(|ours| ours.validity.until.0 > until && directory == self.config.directory);
         json!(Answer { is_ordering, failure, pem: newer.map(|ours| ours.pem.to_string()) })

@@ -67,13 +67,17 @@ pub async fn look_up_with<T: PartialEq>(
 ) -> Result<Vec<T>, DomainError> {
     let resolver = &names::resolver()
         .map_err(|error| DomainError::Unresolved { domain: address.to_string(), cause: error.to_string() })?;
-    let (mut pending, mut queried, mut queries) =
-        (vec![address.clone()], HashSet::new(), FuturesUnordered::new());
-    let (mut found, mut failure, deadline) = (Vec::new(), DomainError::NobodyNamed, Instant::now() + LIMIT);
+    let mut pending = vec![address.clone()];
+    let mut queried = HashSet::new();
+    let mut queries = FuturesUnordered::new();
+    let mut found = Vec::new();
+    let mut failure = DomainError::NobodyNamed;
+    let deadline = Instant::now() + LIMIT;
     loop {
         for address in pending {
             if let Some(Protocol::Dnsaddr(domain)) = address.iter().next() {
-                let (domain, suffix) = (domain.into_owned(), Multiaddr::from_iter(address.iter().skip(1)));
+                let domain = domain.into_owned();
+                let suffix = Multiaddr::from_iter(address.iter().skip(1));
                 if queried.len() < MAX_QUERIES && queried.insert(address.clone()) {
                     // All at once, so that a name whose server is silent costs only its own peers.
                     queries

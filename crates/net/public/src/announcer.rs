@@ -98,7 +98,8 @@ impl Announcer {
         &self,
         work: impl FnOnce(&AnnouncedKeys, &Offered) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let (keys, offered) = (self.keys.clone(), self.offered.clone());
+        let keys = self.keys.clone();
+        let offered = self.offered.clone();
         cluster_runtime::blocking(move || work(&keys, &offered)).await?
     }
 
@@ -125,7 +126,8 @@ impl Announcer {
     /// Forgets the blocks that the node no longer has, and leaves out those that a denylist names.
     async fn still_offered(&self, page: Vec<Entry>) -> Result<Vec<Entry>> {
         self.on_disk(move |keys, Offered { holdings, denylist }| {
-            let (mut offered, mut gone) = (Vec::new(), Vec::new());
+            let mut offered = Vec::new();
+            let mut gone = Vec::new();
             for entry in page {
                 match entry.cid() {
                     Some(cid) if denylist.denies_block(&cid) => {}

@@ -116,9 +116,12 @@ impl Dht {
         request: &Request,
         mut visit: impl FnMut(&FoundPeer, &Reply) -> ControlFlow<()>,
     ) -> Closest {
-        let (target, deadline) = (Key::of(request.key()), Instant::now() + LOOKUP_LIMIT);
+        let target = Key::of(request.key());
+        let deadline = Instant::now() + LOOKUP_LIMIT;
         named.extend(self.nearest(request.key(), 2 * COPIES));
-        let (mut known, mut running, mut requests) = (BTreeMap::new(), FuturesUnordered::new(), 0);
+        let mut known = BTreeMap::new();
+        let mut running = FuturesUnordered::new();
+        let mut requests = 0;
         // A small network cannot spare a server that has come back.
         let may_skip = self.known() >= COPIES;
         loop {
@@ -151,7 +154,8 @@ impl Dht {
                     && running.len() < WITH_LATE
                     && requests < MAX_REQUESTS
                 {
-                    (*asked, requests) = (Asked::Waiting(now), requests + 1);
+                    *asked = Asked::Waiting(now);
+                    requests += 1;
                     due.push(now + PATIENCE);
                     running
                         .push(self.servers.ask(server.clone(), request).map(move |reply| (distance, reply)));

@@ -110,10 +110,10 @@ enum Command {
 
 impl Host {
     pub(crate) fn new(id: PeerId) -> (Self, Inbox) {
-        let ((commands, received), (web_sockets, handed_over)) =
-            (mpsc::channel(COMMANDS), mpsc::channel(HANDED_OVER));
-        let ((own, direct, vouched, meter), dials) =
-            (Default::default(), Arc::new(Semaphore::new(DIALS_AT_ONCE)));
+        let (commands, received) = mpsc::channel(COMMANDS);
+        let (web_sockets, handed_over) = mpsc::channel(HANDED_OVER);
+        let (own, direct, vouched, meter) = Default::default();
+        let dials = Arc::new(Semaphore::new(DIALS_AT_ONCE));
         (Self { id, commands, web_sockets, own, direct, vouched, dials, meter }, Inbox(received, handed_over))
     }
 

@@ -201,7 +201,8 @@ async fn run(
         config.upload_max,
         stop.clone(),
     );
-    let (dials, servers) = (config.dht_dials(), |dials| Arc::new(StreamServers(host.with_own_dials(dials))));
+    let servers = |dials| Arc::new(StreamServers(host.with_own_dials(dials)));
+    let dials = config.dht_dials();
     let dht = Arc::new(Dht::new(host.id, servers(dials / 2)));
     let service =
         records.map(|records| Arc::new(Service::new(host.clone(), dht.clone(), records, offered.clone())));
@@ -227,7 +228,8 @@ async fn run(
     }));
     tracing::info!(target: "public", id = %host.id, "joining the public IPFS network; all content of this peer is public");
 
-    let (own, clock) = (Key::of_peer(&host.id), Box::new(cluster_runtime::now));
+    let own = Key::of_peer(&host.id);
+    let clock = Box::new(cluster_runtime::now);
     let announcer =
         Announcer { dht: Arc::new(dht.through(servers(dials))), dials, keys, offered, own, clock };
     let mut tasks = tokio::task::JoinSet::new();

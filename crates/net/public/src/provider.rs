@@ -88,7 +88,8 @@ impl Providers {
 
     /// Connects to a peer, and returns it if it has the block.
     pub(crate) async fn reach(&self, peer: FoundPeer, named_by: NamedBy, cid: Cid) -> Option<Provider> {
-        let (id, url) = (peer.id, peer.addresses.iter().find_map(http_url));
+        let id = peer.id;
+        let url = peer.addresses.iter().find_map(http_url);
         if id == self.host.id {
             return None;
         }
@@ -154,7 +155,8 @@ impl Providers {
         kind: WantKind,
     ) -> BoxStream<'static, (usize, Answer)> {
         let Some(gateway) = provider.http.clone() else {
-            let (bitswap, id) = (self.bitswap.clone(), provider.id);
+            let bitswap = self.bitswap.clone();
+            let id = provider.id;
             let answers = async move {
                 let answers = bitswap.ask(id, &cids, kind).await;
                 stream::unfold(answers, async |mut answers| Some((answers.as_mut()?.next().await?, answers)))

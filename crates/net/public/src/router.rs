@@ -90,7 +90,8 @@ impl Router {
     /// Returns the router's record of a name, unverified.
     pub(crate) async fn record(self, name: PeerId) -> Option<Vec<u8>> {
         let request = self.request(Method::GET, &format!("ipns/{}", IpnsName::Key(name)));
-        let (mut response, mut bytes) = (self.send(request.header(ACCEPT, IPNS_RECORD)).await?, Vec::new());
+        let mut response = self.send(request.header(ACCEPT, IPNS_RECORD)).await?;
+        let mut bytes = Vec::new();
         while let Some(piece) =
             response.chunk().await.ok().filter(|_| bytes.len() <= IpnsRecord::MAX_BYTES)?
         {
@@ -151,7 +152,8 @@ mod tests {
         for text in
             [format!("{one}\n{{\"Schema\":\"new\"}}\n{one}\n"), format!("{{\"Providers\":[\n{one},{one}]}}")]
         {
-            let (mut arrived, mut peers) = (Vec::new(), Vec::new());
+            let mut arrived = Vec::new();
+            let mut peers = Vec::new();
             for piece in text.as_bytes().chunks(7) {
                 arrived.extend_from_slice(piece);
                 peers.extend(take_peers(&mut arrived));

@@ -48,10 +48,12 @@ impl Routing {
 
     /// Yields providers as they are found. One comes again if it is named with other addresses: the first may be lies.
     pub(crate) fn providers(self: Arc<Self>, cid: Cid) -> BoxStream<'static, FoundPeer> {
-        let (done, (found, mut named)) = (CancellationToken::new(), mpsc::channel(MAX_PROVIDERS));
+        let done = CancellationToken::new();
+        let (found, mut named) = mpsc::channel(MAX_PROVIDERS);
         let mut sources = vec![self.of_routers(&done, move |router| router.providers(&cid)).boxed()];
         let lookup = async move {
-            let (_turn, _done) = (self.turns.acquire().await, done.drop_guard());
+            let _turn = self.turns.acquire().await;
+            let _done = done.drop_guard();
             let visit = |_: Option<&FoundPeer>, reply: &Reply| {
                 reply.providers.iter().for_each(|provider| _ = found.try_send(provider.clone()));
                 ControlFlow::Continue(())
@@ -74,7 +76,8 @@ impl Routing {
         let of_routers = self.of_routers(&done, |router| router.clone().peer(id).into_stream().boxed());
         // Without a turn: a search for providers may hold one while it waits for this.
         let lookup = async {
-            let (mut found, _done) = (None, done.drop_guard_ref());
+            let mut found = None;
+            let _done = done.drop_guard_ref();
             let visit = |server: Option<&FoundPeer>, reply: &Reply| {
                 let mut named = reply.closer.iter().chain(server);
                 found = named.find(|peer| peer.id == id && !peer.addresses.is_empty()).cloned();
@@ -90,9 +93,11 @@ impl Routing {
     pub(crate) async fn record(&self, name: PeerId) -> Option<IpnsRecord> {
         let _turn = self.turns.acquire().await;
         let verified = |bytes: &[u8]| IpnsRecord::verify(name, bytes, cluster_runtime::now()).ok();
-        let (done, found) = (CancellationToken::new(), CancellationToken::new());
+        let done = CancellationToken::new();
+        let found = CancellationToken::new();
         let lookup = async {
-            let (mut of_servers, _done) = (Vec::new(), done.drop_guard_ref());
+            let mut of_servers = Vec::new();
+            let _done = done.drop_guard_ref();
             let visit = |server: Option<&FoundPeer>, reply: &Reply| {
                 let record = reply.value.as_deref().and_then(verified).inspect(|_| found.cancel());
                 of_servers.extend(record.map(|record| (server.cloned(), record)));
@@ -125,7 +130,8 @@ impl Routing {
         let _turn = self.turns.acquire().await;
         // These go on by themselves.
         let to_router = |router: &Router| {
-            let (router, record) = (router.clone(), record.clone());
+            let router = router.clone();
+            let record = record.clone();
             tokio::spawn(async move { router.publish(&record).await })
         };
         let to_routers = FuturesUnordered::from_iter(self.routers.iter().map(to_router));

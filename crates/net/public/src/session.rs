@@ -88,8 +88,11 @@ impl Session {
         if count == 0 {
             return vec![None];
         }
-        let (cids, mut answers) = (&cids[..], vec![Answer::Lacks; count]);
-        let (mut tried, mut slow, mut has_searched) = (Vec::new(), Vec::new(), false);
+        let cids = &cids[..];
+        let mut answers = vec![Answer::Lacks; count];
+        let mut tried = Vec::new();
+        let mut slow = Vec::new();
+        let mut has_searched = false;
         while answers.contains(&Answer::Lacks) {
             if let Some((member, is_last)) = self.pick(&tried, &slow) {
                 let id = member.provider.id;
@@ -144,12 +147,16 @@ impl Session {
         let places: Vec<_> = (0..cids.len()).filter(|place| answers[*place] == Answer::Lacks).collect();
         let asked = places.iter().map(|place| cids[*place]).collect();
         let mut arriving = self.providers.ask(&member.provider, asked, WantKind::Block);
-        let (began, mut open, mut blocks, mut is_slow) = (Instant::now(), places.len(), 0, false);
+        let began = Instant::now();
+        let mut open = places.len();
+        let mut blocks = 0;
+        let mut is_slow = false;
         while open > 0 {
             let deadline = if is_last { Instant::now() + SILENCE } else { began + PATIENCE };
             match timeout_at(deadline, arriving.next()).await {
                 Ok(Some((number, answer))) => {
-                    (open, blocks) = (open - 1, blocks + u64::from(answer != Answer::Lacks));
+                    open -= 1;
+                    blocks += u64::from(answer != Answer::Lacks);
                     answers[places[number]] = answer;
                     continue;
                 }
@@ -166,8 +173,9 @@ impl Session {
 
     /// Makes members of those who have a block, and reports the first.
     fn search_for(&self, cid: Cid, found: mpsc::Sender<PeerId>) -> impl Future<Output = ()> + use<> {
-        let (providers, members, origins) =
-            (self.providers.clone(), self.members.clone(), self.origins.clone());
+        let providers = self.providers.clone();
+        let members = self.members.clone();
+        let origins = self.origins.clone();
         async move {
             let providers = &providers;
             let mut near: Vec<_> =
@@ -184,7 +192,8 @@ impl Session {
             let mut having =
                 stream::select(near.boxed(), far.boxed()).filter_map(ready).take(2 * MAX_MEMBERS);
             while let Some(provider) = having.next().await {
-                let (id, mut members) = (provider.id, members.lock());
+                let id = provider.id;
+                let mut members = members.lock();
                 if members.iter().all(|member| member.provider.id != id) {
                     members.sort_by_cached_key(|member| member.cost.load(Relaxed));
                     members.truncate(MAX_MEMBERS - 1);

@@ -27,9 +27,7 @@ fn content(bytes: &[u8]) {
     stream::run(async {
         let walk = HolderWalk { selectors: Vec::new(), bytes: 1 << 20 };
         let request = BlockRequest { cids: vec![Default::default(); 256], walk, ..Default::default() };
-        for version in [frame::Version::One, frame::Version::Two] {
-            let _ = frame::read_request(version, &mut { bytes }).await;
-            let _ = frame::read_reply(version, &mut { bytes }, &request).await;
-        }
+        let _ = frame::read_request(&mut { bytes }).await;
+        let _ = frame::read_reply(&mut { bytes }, &request).await;
     });
 }

@@ -51,7 +51,7 @@ pub use handle::Host;
 pub(crate) use handle::STOP_LIMIT;
 pub use http_host::{HTTP_PROTOCOL, HttpHost, HttpHostConfig, TakeStream};
 pub use parts::HostParts;
-pub(crate) use protocols::{CONTENT_PROTOCOL, CONTENT_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT};
+pub(crate) use protocols::{CONTENT_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT};
 pub use protocols::{
     OWN_RPC_PROTOCOL, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL, RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL,
     STREAM_PROTOCOLS,

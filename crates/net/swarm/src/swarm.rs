@@ -174,7 +174,8 @@ impl Swarm {
 
     /// Returns the counters of refused or dropped traffic since startup, each with a label for logging.
     pub fn drops(&self) -> Vec<(&'static str, u64)> {
-        let (host, blocks) = (self.host.counters(), self.bitswap.counters());
+        let host = self.host.counters();
+        let blocks = self.bitswap.counters();
         let calls = self.calls.server.get().map_or(0, |server| server.dropped_calls());
         let raft = self.raft.server.drops();
         vec![
@@ -266,7 +267,7 @@ impl InboundStreams for Streams {
         if rpc::PROTOCOLS.contains(&protocol) {
             self.calls.on_call(peer, protocol, stream);
         } else if CONTENT_PROTOCOLS.contains(&protocol) {
-            self.content.on_stream(peer, &protocol, stream);
+            self.content.on_stream(peer, stream);
         } else if let Some(lane) = raft::lane_of(&protocol) {
             self.raft.on_stream(peer, lane, stream);
         } else {

@@ -82,7 +82,8 @@ impl XSalsa20 {
             }
             let (low, high) = cast_slice_mut::<_, u32>(&mut input[8..10]).split_at_mut(lanes);
             for (low, high) in low.iter_mut().zip(high) {
-                (*low, *high) = (self.next_block as u32, (self.next_block >> 32) as u32);
+                *low = self.next_block as u32;
+                *high = (self.next_block >> 32) as u32;
                 self.next_block += 1;
             }
             let mut output = input;
@@ -165,11 +166,13 @@ mod tests {
 
     #[test]
     fn the_cipher_equals_that_of_the_library() {
-        let (key, nonce) = ([7; KEY_SIZE], [9; NONCE_SIZE]);
-        let (mut ours, mut theirs) =
-            (XSalsa20::new(&key, &nonce), salsa20::XSalsa20::new(&key.into(), &nonce.into()));
+        let key = [7; KEY_SIZE];
+        let nonce = [9; NONCE_SIZE];
+        let mut ours = XSalsa20::new(&key, &nonce);
+        let mut theirs = salsa20::XSalsa20::new(&key.into(), &nonce.into());
         for length in [1, 63, 64, 65, 1023, 1024, 1025, 70_000, 3] {
-            let (mut one, mut other) = (vec![1; length], vec![1; length]);
+            let mut one = vec![1; length];
+            let mut other = vec![1; length];
             let (first, second) = one.split_at_mut(length / 2);
             ours.apply(first);
             pulp::Simd::vectorize(pulp::Scalar::new(), Apply(&mut ours, second));

@@ -21,10 +21,12 @@ pub(crate) fn configure(command: Command) -> Command {
 
 /// Renders the help for the subcommand at `path`. If a name in `path` is unknown, renders the help for its parent.
 pub(crate) fn render(root: &Command, path: &[String], sections: Sections) -> String {
-    let (mut command, mut name) = (root, root.get_name().to_owned());
+    let mut command = root;
+    let mut name = root.get_name().to_owned();
     for next in path {
         let Some(subcommand) = command.find_subcommand(next) else { break };
-        (command, name) = (subcommand, format!("{name} {next}"));
+        command = subcommand;
+        name = format!("{name} {next}");
     }
     let is_root = name == root.get_name();
     let about = command.get_about().map(ToString::to_string).unwrap_or_default();

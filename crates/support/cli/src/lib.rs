@@ -16,4 +16,4 @@ mod suggestion;
 pub use help::Sections;
 pub use manuals::Manuals;
 pub use program::{FlagsOfGo, Program};
-pub use stop::{SUITE_VERSION, Stop};
+pub use stop::{GO_CLUSTER_VERSION, SUITE_VERSION, Stop};

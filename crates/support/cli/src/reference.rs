@@ -5,9 +5,11 @@ use clap::{Arg, ArgAction, Command};
 pub(crate) fn render(root: &Command) -> [(&'static str, String); 3] {
     let mut commands = Vec::new();
     collect(root, "", &mut commands);
-    let (mut table, mut sections) = ("| command | does |\n|---|---|\n".to_owned(), String::new());
+    let mut table = "| command | does |\n|---|---|\n".to_owned();
+    let mut sections = String::new();
     for (path, command) in commands {
-        let (mut usage, flags) = (code(&usage(&path, command)), flags(command));
+        let mut usage = code(&usage(&path, command));
+        let flags = flags(command);
         if !flags.is_empty() {
             usage = format!("[{usage}](#flags-of-{})", path.replace(' ', "-"));
             sections += &format!("\n### Flags of `{path}`\n\n{flags}");

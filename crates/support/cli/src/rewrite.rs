@@ -33,7 +33,8 @@ pub(super) struct Overridden {
 pub(super) fn rewrite(root: &Command, args: Vec<OsString>) -> Rewritten {
     let mut rest = VecDeque::from(args);
     let mut done = Rewritten::default();
-    let (mut globals, mut words) = (Vec::new(), Vec::new());
+    let mut globals = Vec::new();
+    let mut words = Vec::new();
     let mut level = root;
     let mut help = false;
     while let Some(given) = rest.pop_front() {

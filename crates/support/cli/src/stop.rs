@@ -5,8 +5,11 @@ use std::{
     process::ExitCode,
 };
 
-/// The version of this suite. That of the crates is the matching version of Go IPFS Cluster.
-pub const SUITE_VERSION: &str = include_str!("../../../../cluster-service/suite-version").trim_ascii();
+/// The version that scripts read.
+pub const GO_CLUSTER_VERSION: &str = cluster_core::go_cluster_version!();
+
+/// The version of this suite.
+pub const SUITE_VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Exit code for a command that does not exist.
 const UNKNOWN_COMMAND: u8 = 3;

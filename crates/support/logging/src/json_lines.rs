@@ -138,8 +138,9 @@ mod tests {
 
     #[test]
     fn both_formats_give_a_name_beside_the_id_of_a_known_peer() {
-        let (sink, known, other) =
-            (Sink::default(), cluster_core::PeerId::random(), cluster_core::PeerId::random());
+        let sink = Sink::default();
+        let known = cluster_core::PeerId::random();
+        let other = cluster_core::PeerId::random();
         cluster_runtime::note_peer_name(&known, "al\npha");
         let writer = sink.clone();
         let log = || {

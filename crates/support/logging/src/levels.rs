@@ -57,9 +57,6 @@ const EXTRAS: [(&str, LevelFilter); 10] = [
     ("pebble", LevelFilter::WARN),
 ];
 
-/// The names that two crates had up to 0.3.0, as they may still stand in a start script.
-const RENAMED: [(&str, &str); 2] = [("cluster_ipfs", "cluster_kubo"), ("cluster_swarm", "cluster_net")];
-
 /// Default log level for third-party crates that are not listed above.
 const OTHERS: LevelFilter = LevelFilter::WARN;
 
@@ -99,8 +96,6 @@ impl LogLevels {
             match parts[..] {
                 [level] => plain = parse_level(level)?.unwrap_or(plain),
                 [component, level] => {
-                    let component =
-                        RENAMED.iter().find(|(old, _)| *old == component).map_or(component, |(_, new)| new);
                     if let Some(level) = parse_level(level)?
                         && named.insert(component.to_owned(), level).is_some()
                     {

@@ -43,7 +43,8 @@ impl<O: Write + Send + 'static> LineBuffer<O> {
     /// # Errors
     /// The thread cannot be spawned.
     pub(super) fn start(output: O) -> io::Result<Arc<Self>> {
-        let (waiting, more) = (Mutex::default(), Condvar::new());
+        let waiting = Mutex::default();
+        let more = Condvar::new();
         let output = Mutex::new(Output { inner: output, status: String::new() });
         let buffer = Arc::new(Self { waiting, more, output });
         let kept = Arc::clone(&buffer);

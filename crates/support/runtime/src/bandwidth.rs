@@ -40,7 +40,7 @@ impl BandwidthCap {
     }
 
     /// Returns whether traffic of this priority is capped.
-    pub fn applies_to(&self, priority: Priority) -> bool {
+    fn applies_to(&self, priority: Priority) -> bool {
         self.bytes_per_second > 0 && priority != Priority::Interactive
     }
 
@@ -65,7 +65,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_cap_holds_and_urgent_bytes_pass_first() {
-        let (cap, began) = (Arc::new(BandwidthCap::new(1000)), Instant::now());
+        let cap = Arc::new(BandwidthCap::new(1000));
+        let began = Instant::now();
         let transfers = [3, 3, 3, 1, 1, 0].map(|priority| {
             let cap = cap.clone();
             tokio::spawn(async move {

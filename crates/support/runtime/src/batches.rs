@@ -46,7 +46,8 @@ impl<I: Send + 'static, O: Send + 'static> Batches<I, O> {
     where
         F: Future<Output = Vec<O>> + Send + 'static,
     {
-        let (turns, (waiting, open, peak, arrived)) = (Semaphore::new(at_once), Default::default());
+        let turns = Semaphore::new(at_once);
+        let (waiting, open, peak, arrived) = Default::default();
         Arc::new(Self {
             waiting,
             turns,
@@ -113,7 +114,8 @@ mod tests {
                 sleep(10 * milli).await;
                 vec![items.len(); items.len()]
             });
-            let (began, mut all) = (tokio::time::Instant::now(), tokio::task::JoinSet::new());
+            let began = tokio::time::Instant::now();
+            let mut all = tokio::task::JoinSet::new();
             for (client, batches) in (0..clients).zip(std::iter::repeat(batches)) {
                 all.spawn(async move {
                     let mut largest = None;

@@ -42,7 +42,8 @@ pub(crate) async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'st
 async fn run_boxed(work: Box<dyn FnOnce() -> AnyResult + Send>) -> Result<AnyResult, TaskGone> {
     let standby = JOBS.get().filter(|_| !IS_BUSY.swap(true, Ordering::Acquire));
     let Some(jobs) = standby else { return Ok(tokio::task::spawn_blocking(work).await?) };
-    let ((sender, result), runtime) = (oneshot::channel(), Handle::current());
+    let (sender, result) = oneshot::channel();
+    let runtime = Handle::current();
     _ = jobs.send(Box::new(move || {
         let _entered = runtime.enter();
         let outcome = catch_unwind(AssertUnwindSafe(work));

@@ -107,7 +107,8 @@ impl Tasks {
         on_end: OnEnd,
         future: Pin<Box<dyn Future<Output = ()> + Send>>,
     ) {
-        let (stop, failed) = (self.stop.clone(), self.failed.clone());
+        let stop = self.stop.clone();
+        let failed = self.failed.clone();
         let figures = self.figures.lock().entry(name).or_default().clone();
         let running = Figures::start(figures.clone());
         let task = self.tracker.spawn(JOB.scope(figures, future));
@@ -149,7 +150,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_rounds_of_a_job_are_counted_without_its_pauses() {
-        let (tasks, (sender, mut steps)) = (Tasks::new(), mpsc::unbounded_channel());
+        let tasks = Tasks::new();
+        let (sender, mut steps) = mpsc::unbounded_channel();
         let began = Instant::now();
         tasks.run_until_stop("steps", OnEnd::Stop, async move {
             sleep(Duration::from_secs(5)).await;

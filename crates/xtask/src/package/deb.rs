@@ -26,7 +26,8 @@ pub(crate) fn pack(
     time: &str,
     is_fast: bool,
 ) -> Result<String> {
-    let (source, root) = (Path::new(SOURCE), work.join("package"));
+    let source = Path::new(SOURCE);
+    let root = work.join("package");
     fs::create_dir(&root)?;
     fs::rename(prefix, root.join("usr"))?;
     write_units(&root.join("usr"), "/usr/bin")?;

@@ -65,7 +65,8 @@ impl Platform {
     pub(super) fn check_tools(self) -> crate::Result<()> {
         let qemu = format!("qemu-{}", self.architecture());
         if self.is_foreign() && Command::new(&qemu).arg("--version").output().is_err() {
-            let (gnu, triple) = (self.gnu_name().replace('_', "-"), self.triple());
+            let gnu = self.gnu_name().replace('_', "-");
+            let triple = self.triple();
             return Err(format!(
                 "{qemu} is missing: the programs write their own manual pages.\n\
                  Run `apt install qemu-user gcc-{gnu}` and `rustup target add {triple}`"

@@ -10,7 +10,9 @@ use crate::{Result, cargo::ROOT, process::output};
 use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
 
 pub(crate) fn fill(prefix: &Path, programs: &Path, platform: Platform) -> Result<()> {
-    let (root, bin, share) = (Path::new(ROOT), prefix.join("bin"), prefix.join("share"));
+    let root = Path::new(ROOT);
+    let bin = prefix.join("bin");
+    let share = prefix.join("share");
     let executables = PROGRAMS.map(|name| format!("bin/{name}"));
     for name in PROGRAMS {
         copy(&programs.join(name), &bin.join(name))?;

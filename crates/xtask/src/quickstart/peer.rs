@@ -65,7 +65,9 @@ impl<'a> Peer<'a> {
         // Runs at the same time look in different places.
         let mut next = 10_000 + (std::process::id() % 300) as u16 * 30 + number * 10;
         let mut port = || free_port(&mut next);
-        let (rest, swarm, gateway) = (port()?, port()?, port()?);
+        let rest = port()?;
+        let swarm = port()?;
+        let gateway = port()?;
         let name = format!("peer-{number}");
         let start_kubo =
             |program: &PathBuf| Kubo::start(program, &setup.folder.join(format!("kubo-{number}")));
@@ -145,7 +147,8 @@ impl<'a> Peer<'a> {
 
     /// Opens the cluster, although a writer has been killed, and starts a volunteer.
     pub(crate) fn start_follower(&self, storage_max: &str) -> Result<Daemon> {
-        let (folder, token) = (&self.setup.folder, self.base.join("invitation"));
+        let folder = &self.setup.folder;
+        let token = self.base.join("invitation");
         fs::write(&token, self.ctl(&["followers", "open", "--yes", "--force"])?)?;
         let mut run = self.program("cluster-follow");
         run.arg("--config")

@@ -42,28 +42,8 @@ static NEEDS: &[Need] = &[
         r#"test -x "$CLUSTER_GO_BIN/ipfs-cluster-service""#,
     ),
     given(
-        "release-0.2",
-        "CLUSTER_BEFORE_BIN, a folder with cluster-service 0.2.0; see `cargo xtask upgrade --from 0.2`",
-        r#"test -x "$CLUSTER_BEFORE_BIN/cluster-service""#,
-    ),
-    given(
-        "release-0.3",
-        "CLUSTER_LAST_BIN, a folder with cluster-service 0.3.0; see `cargo xtask upgrade --from 0.3`",
-        r#"test -x "$CLUSTER_LAST_BIN/cluster-service""#,
-    ),
-    given(
-        "release-0.4",
-        "CLUSTER_0_4_BIN, a folder with cluster-service 0.4.0; see `cargo xtask upgrade --from 0.4`",
-        r#"test -x "$CLUSTER_0_4_BIN/cluster-service""#,
-    ),
-    given(
-        "release-0.5",
-        "CLUSTER_0_5_BIN, a folder with cluster-service and cluster-follow 0.5.0; see `cargo xtask upgrade --from 0.5`",
-        r#"test -x "$CLUSTER_0_5_BIN/cluster-service" -a -x "$CLUSTER_0_5_BIN/cluster-follow""#,
-    ),
-    given(
         "release-0.6",
-        "CLUSTER_0_6_BIN, a folder with cluster-service 0.6.0; see `cargo xtask upgrade`",
+        "CLUSTER_0_6_BIN, a folder with cluster-service and cluster-follow 0.6.0; see `cargo xtask upgrade`",
         r#"test -x "$CLUSTER_0_6_BIN/cluster-service""#,
     ),
     given(

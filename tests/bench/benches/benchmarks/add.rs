@@ -64,8 +64,10 @@ fn adding_is_as_fast_as_with_ipfs_add() {
 async fn adding_to_two_peers_is_as_fast_as_importing_a_ready_car() {
     let cluster = Cluster::with_kubos(2, &[]).await.unwrap();
     let scratch = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
-    let (mut ours, mut others) = (Duration::ZERO, Duration::ZERO);
-    let (path, car) = (cluster.members[0].path("content"), cluster.members[0].path("content.car"));
+    let mut ours = Duration::ZERO;
+    let mut others = Duration::ZERO;
+    let path = cluster.members[0].path("content");
+    let car = cluster.members[0].path("content.car");
     for _ in 0..ROUNDS {
         fill(&path, 1, GIB / 2).unwrap();
         let root = scratch.add(&path).unwrap();

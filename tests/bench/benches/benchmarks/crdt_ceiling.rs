@@ -31,7 +31,8 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(Options { pins, group }: Options) -> Result<()> {
-    let (folder, pid) = (tempfile::tempdir()?, std::process::id());
+    let folder = tempfile::tempdir()?;
+    let pid = std::process::id();
     let store: Arc<dyn Datastore> = Arc::new(FjallStore::open(folder.path(), 96 * 1024 * 1024)?);
     format::ensure(&*store, folder.path())?;
     let config = WriterConfig {
@@ -43,7 +44,8 @@ pub(crate) fn run(Options { pins, group }: Options) -> Result<()> {
     let mut writer = Writer::open(store.clone(), CrdtBackend::new(Packing::Immediate), config).unwrap();
     let now = || UnixMillis(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64);
     let start = Instant::now();
-    let (mut staging, mut committing) = (Duration::ZERO, Latencies::default());
+    let mut staging = Duration::ZERO;
+    let mut committing = Latencies::default();
     for first in (0..pins).step_by(group as usize) {
         let at = Instant::now();
         for n in first..(first + group).min(pins) {
@@ -60,7 +62,9 @@ pub(crate) fn run(Options { pins, group }: Options) -> Result<()> {
         committing.record(at.elapsed());
     }
     let took = start.elapsed();
-    let (written, rss, peak) = (procfs::write_bytes(pid)?, procfs::rss_mib(pid)?, procfs::peak_mib(pid)?);
+    let written = procfs::write_bytes(pid)?;
+    let rss = procfs::rss_mib(pid)?;
+    let peak = procfs::peak_mib(pid)?;
     println!("{pins} pins in groups of {group}: {:.0} pins/s", pins as f64 / took.as_secs_f64());
     println!("staging {:.1} us a pin", staging.as_secs_f64() * 1e6 / pins as f64);
     println!("commit {committing}");

@@ -35,7 +35,8 @@ fn ten_thousand_names_are_renewed_in_time() {
     let Some(network) = ClosedNetwork::enter(TCP, 2) else {
         return;
     };
-    let (first, began) = (network.peer(None, &[]), Instant::now());
+    let first = network.peer(None, &[]);
+    let began = Instant::now();
     let publish = |number: usize| {
         let query = format!("path=/ipfs/f01550008{number:016x}&lifetime={}s", LIFETIME.as_secs());
         let answer = first.rest("POST", &format!("/names/site-{number}/publish?{query}")).unwrap();
@@ -46,7 +47,8 @@ fn ten_thousand_names_are_renewed_in_time() {
             .for_each(|client| _ = scope.spawn(move || (client..NAMES).step_by(CLIENTS).for_each(publish)))
     });
     println!("{NAMES} names published in {:.1?}", began.elapsed());
-    let (published, second) = (Instant::now(), network.peer(Some(&first), &[]));
+    let published = Instant::now();
+    let second = network.peer(Some(&first), &[]);
     second.until("it has all names", || Ok(figures(&second).0 == NAMES)).unwrap();
     while published.elapsed() < LIFETIME {
         thread::sleep(LIFETIME / 12);

@@ -26,7 +26,8 @@ fn start(holder: Holder) -> TestPeer {
 
 fn adding_and_memory_beside_kubo() {
     let peers = [start(Holder::Node), start(Holder::Kubo)];
-    let (ipfs, path) = (peers[1].ipfs.kubo.as_ref().unwrap(), peers[0].path("content"));
+    let ipfs = peers[1].ipfs.kubo.as_ref().unwrap();
+    let path = peers[0].path("content");
     // Both commands return when the content is pinned.
     let add = |side: usize| match side {
         0 => peers[0].add(&path, &[]).and_then(|cid| peers[0].until_pinned(&cid).map(|()| cid)).unwrap(),
@@ -62,7 +63,8 @@ fn adding_and_memory_beside_kubo() {
 }
 
 fn reading_beside_kubo() {
-    let (folder, [https, by_nginx]) = (tempfile::tempdir().unwrap(), free_ports().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let [https, by_nginx] = free_ports().unwrap();
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let [cert, key, path, copy] =
         ["cert", "key", "content", "copy"].map(|name| folder.path().join(name).display().to_string());
@@ -74,7 +76,8 @@ fn reading_beside_kubo() {
         ("CLUSTER_HTTPS_SSLCERTFILE", &cert),
         ("CLUSTER_HTTPS_SSLKEYFILE", &key),
     ];
-    let (node, beside) = (patient(TestPeer::start(Holder::Node, &variables).unwrap()), start(Holder::Kubo));
+    let node = patient(TestPeer::start(Holder::Node, &variables).unwrap());
+    let beside = start(Holder::Kubo);
     let kubo = beside.ipfs.kubo.as_ref().unwrap();
     let _nginx = Nginx::start(&beside, |_, [_, probed], _| {
         format!(
@@ -93,7 +96,9 @@ fn reading_beside_kubo() {
         remove(path.as_ref());
         cid
     };
-    let (large, small, medium) = (add(1, 256 << 20), add(2_000, 8 << 10), add(256, 1 << 20));
+    let large = add(1, 256 << 20);
+    let small = add(2_000, 8 << 10);
+    let medium = add(256, 1 << 20);
     for (what, cid) in [("a file of 256 MiB", &large), ("2,000 files of 8 KiB", &small)] {
         compare(&format!("getting {what}"), |side| {
             let arguments = ["get", "-o", &copy, cid];
@@ -103,7 +108,8 @@ fn reading_beside_kubo() {
             taken
         });
     }
-    let (plain, secure) = (("http", [node.ipfs.gateway, beside.ipfs.gateway]), ("https", [https, by_nginx]));
+    let plain = ("http", [node.ipfs.gateway, beside.ipfs.gateway]);
+    let secure = ("https", [https, by_nginx]);
     // Behind nginx, about one request in a hundred waits for 5 s. So many small files would flatter the node.
     for ((scheme, ports), what, path, clients) in [
         (plain, "a file of 256 MiB", format!("{large}?[1-4]"), 1),
@@ -153,7 +159,8 @@ fn digest(peer: &TestPeer, cid: &str) -> (u64, Vec<u8>) {
         "GET /ipfs/{cid}?format=car HTTP/1.0\r\nHost: 127.0.0.1\r\nCache-Control: only-if-cached\r\n\r\n"
     )
     .unwrap();
-    let (mut stream, mut hash) = (BufReader::with_capacity(1 << 20, stream), Sha256::new());
+    let mut stream = BufReader::with_capacity(1 << 20, stream);
+    let mut hash = Sha256::new();
     stream.by_ref().lines().find(|line| line.as_ref().unwrap().is_empty());
     let mut length = 0;
     while let part @ [_, ..] = stream.fill_buf().unwrap() {

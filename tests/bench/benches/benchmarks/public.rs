@@ -41,10 +41,12 @@ fn serving_fetching_and_memory_beside_kubo() {
         kubo.ipfs(&asks_all).and_then(|_| kubo.restart()).unwrap();
     }
     let kubo = sides[1].ipfs.kubo.as_ref().unwrap();
-    let (addresses, origin) = ([public_address(&sides[0]), address_of(kubo)], address_of(&stranger));
+    let addresses = [public_address(&sides[0]), address_of(kubo)];
+    let origin = address_of(&stranger);
     let path = sides[0].path("content");
     for (files, size) in [(1, GIB / divisor), (10_000 / divisor as usize, 8 << 10)] {
-        let (servers, mut busy) = ([sides[0].peer.pid().unwrap(), kubo.pid().unwrap()], [0.0; 2]);
+        let servers = [sides[0].peer.pid().unwrap(), kubo.pid().unwrap()];
+        let mut busy = [0.0; 2];
         compare(&format!("serving {files} x {size} bytes to a Kubo"), |side| {
             fill(&path, files, size).unwrap();
             let cid = sides[side].add(&path, &[]).unwrap();
@@ -123,7 +125,8 @@ fn finding_a_provider_among_dead_servers_beside_kubo() {
     let holders = [50, 51, 52, 53, 54, 55].map(|number| far_away(&network, "client", number));
     let files =
         holders.each_ref().map(|holder| holder.add_random(1000).inspect(|cid| provide(holder, cid)).unwrap());
-    let (peer, kubo) = (network.peer(None, &[]), network.stranger());
+    let peer = network.peer(None, &[]);
+    let kubo = network.stranger();
     until("the peer has joined", || gauge(&peer, "dht_servers") >= 10);
     until("Kubo has joined", || kubo.ipfs(&["swarm", "peers"]).unwrap().lines().count() >= 10);
     // These take connections, and answer nothing.
@@ -143,9 +146,12 @@ fn finding_a_provider_among_dead_servers_beside_kubo() {
 fn watch_announcements(label: &str, dht: &MockDht, add: &dyn Fn(&[&str])) {
     // Time to fill the routing table, and for Kubo to estimate the size of the network.
     thread::sleep(Duration::from_secs(60));
-    let (folder, mut roots, mut leaves) = (tempfile::tempdir().unwrap(), Vec::new(), Vec::new());
+    let folder = tempfile::tempdir().unwrap();
+    let mut roots = Vec::new();
+    let mut leaves = Vec::new();
     let mut write = |name: String, blocks: usize| {
-        let (path, seed) = (folder.path().join(name), (roots.len() + leaves.len()) as u64);
+        let path = folder.path().join(name);
+        let seed = (roots.len() + leaves.len()) as u64;
         let content =
             Vec::from_iter((seed..).take(blocks).flat_map(|number| number.to_be_bytes().repeat(32)));
         let keys = content.chunks(256).map(|block| [&[0x12, 32], &Sha256::digest(block)[..]].concat());
@@ -180,7 +186,8 @@ fn announcing_among_silent_servers_beside_kubo() {
     run("ip addr add 11.0.0.1/32 dev lo");
     let listen = "/ip4/11.0.0.1/tcp/4001";
     for (silent, side) in [(15, "ours"), (40, "ours"), (15, "Kubo"), (40, "Kubo")] {
-        let (dht, label) = (MockDht::start(4000, silent).unwrap(), format!("{side}, {silent} % silent"));
+        let dht = MockDht::start(4000, silent).unwrap();
+        let label = format!("{side}, {silent} % silent");
         network.bootstrap = dht.bootstrap();
         if side == "ours" {
             let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", listen)]);

@@ -60,7 +60,8 @@ fn failover() {
         // The previous circuit closes meanwhile.
         thread::sleep(Duration::from_secs(16));
         cluster.machines().unwrap().drop_from(1, &[2]).unwrap();
-        let (works, outage) = (until_all_answer(&cluster.members[1]), Duration::from_secs(25) * round);
+        let works = until_all_answer(&cluster.members[1]);
+        let outage = Duration::from_secs(25) * round;
         thread::sleep(outage);
         cluster.machines().unwrap().drop_from(1, &[]).unwrap();
         let direct = until_homes_are(&cluster, "direct");
@@ -81,7 +82,8 @@ fn failover() {
 
 /// Returns how long the first home takes to upload a file to `holder`, and to read it back.
 fn transfer(cluster: &Cluster, holder: usize) -> [Duration; 2] {
-    let (home, content) = (&cluster.members[1], random_bytes(holder as u64, FILE_SIZE));
+    let home = &cluster.members[1];
+    let content = random_bytes(holder as u64, FILE_SIZE);
     fs::write(home.path("file"), &content).unwrap();
     let (cid, upload) = timed(|| home.upload_to(cluster.id(holder), &home.path("file")).unwrap());
     let (_, read) = timed(|| home.ctl(&["get", "-o", home.path(&cid).to_str().unwrap(), &cid]).unwrap());
@@ -97,7 +99,8 @@ fn relay() {
         health["term"].as_u64().unwrap()
     };
     let server = cluster.members[0].peer.pid().unwrap();
-    let (first_term, memory) = (term(), rss_mib(server).unwrap());
+    let first_term = term();
+    let memory = rss_mib(server).unwrap();
     let relayed = transfer(&cluster, 2);
     println!(
         "elections: {}; on the relay: {:.1} MiB more",
@@ -157,7 +160,7 @@ fn priorities() {
 }
 
 fn idle() {
-    let clusters = [Program::Ours, Program::Release("CLUSTER_0_5_BIN")].map(|program| {
+    let clusters = [Program::Ours, Program::Release("CLUSTER_0_6_BIN")].map(|program| {
         let cluster =
             Cluster::new(&[]).unwrap().program(program).with_members([Holder::Node; IDLE_PEERS]).unwrap();
         cluster.members.iter().for_each(|member| member.until_offers(IDLE_PEERS).unwrap());
@@ -171,7 +174,7 @@ fn idle() {
     });
     let [ours, release] = [0, 1].map(|side| after[side] - before[side]);
     println!(
-        "{:.2} times the processor time of 0.5.0 ({ours:.1} s and {release:.1} s in two minutes)",
+        "{:.2} times the processor time of 0.6.0 ({ours:.1} s and {release:.1} s in two minutes)",
         ours / release
     );
 }
@@ -181,5 +184,5 @@ pub(crate) const MEASUREMENTS: &[Measurement] = &[
     ("relay", "256 MiB through a relay, and directly; needs root and nft", relay),
     ("caps", "A copy under a bandwidth cap, relayed and direct; needs root and nft", caps),
     ("priorities", "A read beside a copy, relayed and direct; needs root and nft", priorities),
-    ("idle", "24 peers at rest, beside 24 of the release in CLUSTER_0_5_BIN", idle),
+    ("idle", "24 peers at rest, beside 24 of the release in CLUSTER_0_6_BIN", idle),
 ];

@@ -28,7 +28,9 @@ const ROUNDS: usize = 3;
 /// a single file by raising its factor, all else by a drain.
 fn transfer(files: usize, size: u64, as_one: bool) -> Duration {
     let fleet = Cluster::start("crdt", &[Node; 2], &[]).unwrap();
-    let (from, to, path) = (&fleet.members[0], &fleet.members[1], fleet.members[0].path("content"));
+    let from = &fleet.members[0];
+    let to = &fleet.members[1];
+    let path = fleet.members[0].path("content");
     let pins = if as_one { 1 } else { files };
     let mut cid = String::new();
     if as_one {
@@ -76,9 +78,11 @@ async fn the_planner_beside_a_million_pins() {
         "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN",
         "12D3KooWJWoaqZhDaoEFshF7Rh1bpY9ohihFhzcW6d69Lr2NASuq",
     ];
-    let (folder, secret, [port]) =
-        (tempfile::tempdir().unwrap(), random_secret().unwrap(), free_ports().unwrap());
-    let (full_ipfs, empty_ipfs) = (MockKubo::start().await.unwrap(), MockKubo::start().await.unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let secret = random_secret().unwrap();
+    let [port] = free_ports().unwrap();
+    let full_ipfs = MockKubo::start().await.unwrap();
+    let empty_ipfs = MockKubo::start().await.unwrap();
     let init = |name: &str, ipfs: &MockKubo, more: &[(&str, &str)]| {
         let variables =
             [&[("CLUSTER_SECRET", secret.as_str()), ("CLUSTER_MONITORPINGINTERVAL", "5s")], more].concat();
@@ -87,17 +91,16 @@ async fn the_planner_beside_a_million_pins() {
     };
     let scraped =
         [("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &loopback(port))];
-    let (mut full, mut empty) = (
-        init("full", &full_ipfs, &scraped),
-        init("empty", &empty_ipfs, &[("CLUSTER_DISABLEREPINNING", "true")]),
-    );
+    let mut full = init("full", &full_ipfs, &scraped);
+    let mut empty = init("empty", &empty_ipfs, &[("CLUSTER_DISABLEREPINNING", "true")]);
     let line = |number: u64| {
         let also = [(0..1000).contains(&number), (1000..11_000).contains(&number)]
             .into_iter()
             .zip(lost)
             .filter(|(is_so, _)| *is_so);
         let holders = Vec::from_iter(also.map(|(_, peer)| peer).chain([full.id()]));
-        let (cid, factor) = (made_up_cid(number).unwrap().to_string(), holders.len());
+        let cid = made_up_cid(number).unwrap().to_string();
+        let factor = holders.len();
         let pin = json!({ "cid": cid, "type": "pin", "max_depth": -1, "allocations": holders, "replication_factor_min": factor, "replication_factor_max": factor });
         format!("{pin}\n")
     };
@@ -108,8 +111,9 @@ async fn the_planner_beside_a_million_pins() {
     full.start().unwrap();
     empty.join(&[full.swarm_address()]);
     empty.start().unwrap();
-    let (client, other, limit) =
-        (client_of(&full).unwrap(), client_of(&empty).unwrap(), Duration::from_mins(20));
+    let client = client_of(&full).unwrap();
+    let other = client_of(&empty).unwrap();
+    let limit = Duration::from_mins(20);
     assert!(holds_within(limit, async || other.totals().await.unwrap().pins == PINS).await);
     assert!(
         holds_within(limit, async || client.totals().await.unwrap().statuses.get("pinned") == Some(&PINS))
@@ -124,7 +128,8 @@ async fn the_planner_beside_a_million_pins() {
     assert_eq!(client.content_health().await.unwrap().below_minimum, 11_000);
     println!("health content takes {:.1?}", began.elapsed());
     for (peer, pins) in lost.into_iter().zip([1000, 10_000]) {
-        let (before, began) = (busy(), Instant::now());
+        let before = busy();
+        let began = Instant::now();
         client.drain(&peer.parse().unwrap()).await.unwrap();
         assert!(
             holds_within(limit, async || !client.totals().await.unwrap().allocations.contains_key(peer))

@@ -80,7 +80,8 @@ fn headline(sections: &[(&str, Table)]) -> Result<String> {
 }
 
 fn pins() -> Result<Table> {
-    let (results, programs) = (tempfile::NamedTempFile::new()?, Programs::build()?);
+    let results = tempfile::NamedTempFile::new()?;
+    let programs = Programs::build()?;
     let mut suite = Command::new(env::current_exe()?);
     suite.args("suite acks newcomer statuses3 --seconds 4 --held 50000 --newcomers 1".split(' '));
     suite.arg("--service").arg(programs.service).arg("--ctl").arg(programs.ctl);
@@ -104,7 +105,8 @@ fn pins() -> Result<Table> {
 }
 
 fn distant_link() -> Result<Table> {
-    let (link, mut table) = (Link::new(Duration::from_millis(100), 200, 128 * MIB), Table::default());
+    let link = Link::new(Duration::from_millis(100), 200, 128 * MIB);
+    let mut table = Table::default();
     link.cluster(Programs::build()?.service.parent().context("no folder")?, &mut table.column(OURS));
     let mut plain = 0.0;
     link.plain_http(&mut |_, seconds| plain = seconds);

@@ -10,8 +10,8 @@ use std::{
 
 pub(crate) fn run() {
     for consensus in ["crdt", "raft"] {
-        let (cluster, is_done) =
-            (Cluster::start(consensus, &[Holder::Node; 5], &[]).unwrap(), AtomicBool::new(false));
+        let cluster = Cluster::start(consensus, &[Holder::Node; 5], &[]).unwrap();
+        let is_done = AtomicBool::new(false);
         thread::scope(|threads| {
             let upload = |member| {
                 let add = || script(member, "head -c 9000 /dev/urandom >file; ctl add file").code == 0;

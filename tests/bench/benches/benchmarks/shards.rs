@@ -35,6 +35,9 @@ const READER: [(&str, &str); 1] = [("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")];
 
 const ROUNDS: u32 = 3;
 
+/// A short command is run so often, and the median counts.
+const REPEATS: usize = 9;
+
 #[derive(Clone, Copy, clap::ValueEnum)]
 enum Measure {
     /// 10 GiB with two copies on eight peers of 4 GiB, of which one is destroyed and one drained
@@ -61,7 +64,8 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(Options { measures, scale }: Options) {
-    let (mut table, gib) = (Table::default(), (GIB as f64 * scale) as u64);
+    let mut table = Table::default();
+    let gib = (GIB as f64 * scale) as u64;
     let mut meets_bars = true;
     for measure in measures {
         match measure {
@@ -109,7 +113,8 @@ fn survive(gib: u64, record: Record<'_>) {
     let settings =
         [WATCHFUL[0], ("CLUSTER_EMBEDDED_STORAGEMAX", &capacity), ("CLUSTER_REPINGRACEPERIOD", "5s")];
     let mut cluster = Cluster::start("crdt", &[Node; 8], &settings).unwrap();
-    let ([lost, drained], mut root) = ([6, 7].map(|number| cluster.id(number).to_owned()), String::new());
+    let [lost, drained] = [6, 7].map(|number| cluster.id(number).to_owned());
+    let mut root = String::new();
     let (peer, others) = cluster.members.split_first_mut().unwrap();
     peer.limit = Duration::from_hours(1);
     write_random(&peer.path("film"), 10 * gib).unwrap();
@@ -134,7 +139,8 @@ fn survive(gib: u64, record: Record<'_>) {
 }
 
 fn speed(size: u64, table: &mut Table) {
-    let (cluster, mut sums) = (five_peers(Cluster::new(&[]).unwrap()), [[0.0; 3]; 2]);
+    let cluster = five_peers(Cluster::new(&[]).unwrap());
+    let mut sums = [[0.0; 3]; 2];
     let peer = &cluster.members[0];
     let stored = || health(peer).unwrap().peers.iter().map(|it| it.bytes).sum::<u64>();
     for _ in 0..ROUNDS {
@@ -175,8 +181,8 @@ fn range(size: u64, table: &mut Table) {
         let mut sum = 0.0;
         for number in 0..READS {
             write_random(&cluster.members[1].path("film"), size).unwrap();
-            let (root, at) =
-                (add(&cluster.members[1], &flags.replace("100MB", "70MB")), size / READS * number + 12_345);
+            let root = add(&cluster.members[1], &flags.replace("100MB", "70MB"));
+            let at = size / READS * number + 12_345;
             until_ok(&cluster.members[0], &format!("ctl health content {root}"));
             let url = format!("http://{}:8080/ipfs/{root}", far.0.control_address(0));
             sum += seconds(|| {
@@ -234,14 +240,18 @@ fn many(count: usize, record: Record<'_>) {
     let peer = &cluster.members[0];
     fs::write(peer.path("large.car"), overstated_car(count)).unwrap();
     let root = script(peer, "ctl add -Q --format car --no-pin --replication 2 large.car").ok();
-    let mut time = |row: &str, command: &str| {
-        record(row, seconds(|| script(peer, &command.replace("ROOT", &root)).ok()))
-    };
-    time("many: `pin add --shard`, s", "ctl pin add --shard --shard-size 100MB --replication 2 --wait ROOT");
+    let time = |command: &str| seconds(|| script(peer, &command.replace("ROOT", &root)).ok());
+    record(
+        "many: `pin add --shard`, s",
+        time("ctl pin add --shard --shard-size 100MB --replication 2 --wait ROOT"),
+    );
     assert!(
         script(peer, &format!("ctl pin ls --shards {root} | wc -l")).ok().parse::<usize>().unwrap() > count
     );
     for command in ["status ROOT", "status", "health content ROOT", "health content", "pin ls"] {
-        time(&format!("many: `{command}`, s"), &format!("ctl {command}"));
+        // The first runs meet the work that follows the split.
+        let mut times = Vec::from_iter((0..REPEATS).map(|_| time(&format!("ctl {command}"))));
+        times.sort_by(f64::total_cmp);
+        record(&format!("many: `{command}`, s"), times[REPEATS / 2]);
     }
 }

@@ -17,7 +17,9 @@ const PROBE: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
-    let (mut errors, mut unreadable, mut checked) = (0, 0, 0);
+    let mut errors = 0;
+    let mut unreadable = 0;
+    let mut checked = 0;
     for connections in [1, 16, 256] {
         let one = stage.fresh().await?;
         let pss = PssWatch::start(one.daemon.id());

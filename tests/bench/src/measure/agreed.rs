@@ -85,7 +85,8 @@ async fn load(
 
 /// Returns the total bytes that the peers have written to disk, and each peer's CPU time in seconds.
 fn used(peers: &[RunningPeer]) -> Result<(u64, Vec<f64>)> {
-    let (mut bytes, mut cpu) = (0, Vec::new());
+    let mut bytes = 0;
+    let mut cpu = Vec::new();
     for one in peers {
         bytes += procfs::write_bytes(one.daemon.id())?;
         cpu.push(procfs::cpu_seconds(one.daemon.id())?);

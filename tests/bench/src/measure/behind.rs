@@ -59,7 +59,8 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
 
     fill(stage, results, &mut peers, count..2 * count).await?;
     let mut dice = Dice::new(stage.settings.seed);
-    let (mut kills, mut running) = (0, Duration::ZERO);
+    let mut kills = 0;
+    let mut running = Duration::ZERO;
     let last;
     let daemon = loop {
         let mut daemon = peer.start()?;

@@ -23,7 +23,8 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
             .find(|(known, _)| known == count)
             .with_context(|| format!("--agreeing {count}: only 1, 3 and 5 peers are possible"))?;
         let mut peers = Cluster::new(stage, Blocks::AsSet)?.start(*count, stage.settings.delay).await?;
-        let (mut first, mut before) = (0, used_until_idle(&mut peers).await?);
+        let mut first = 0;
+        let mut before = used_until_idle(&mut peers).await?;
         for (connections, figure) in [1, 16].into_iter().zip(figures) {
             let mut load = stage.load(&peers[0].peer, connections);
             load.first = first;
@@ -39,7 +40,8 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
                 after.iter().zip(&before).map(|(to, from)| (to - from) / sent * 1e6).collect();
             results.record(side, figure, each.iter().sum());
             results.note(side, &format!("{:.0} pins a second; µs peer by peer: {each:.0?}", outcome.rate()));
-            (first, before) = (outcome.next, after);
+            first = outcome.next;
+            before = after;
         }
         stop(peers).await?;
     }

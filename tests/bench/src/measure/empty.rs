@@ -17,7 +17,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     // Use a stub without delay: each `id` request calls the IPFS daemon, whose latency must not be measured.
     let stub = Server::stub(0.0)?;
     let nobody = cids::text(u64::MAX, 0);
-    let (mut inits, mut firsts, mut ids) = (Vec::new(), Vec::new(), Vec::new());
+    let mut inits = Vec::new();
+    let mut firsts = Vec::new();
+    let mut ids = Vec::new();
     let mut last = None;
     for _ in 0..stage.settings.repeats() {
         let (peer, init) = Peer::create(stage.suite, stub.address(), stage.settings, &[]).await?;

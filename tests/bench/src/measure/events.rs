@@ -59,7 +59,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let tags = changes.await.context("the task that changes one pin panicked")??;
     pin(&mut Connection::open(api, BUFFER).await?, seed, LAST, "last").await?;
 
-    let (mut latency, mut wrong, mut cuts) = (Latencies::default(), 0, 0);
+    let mut latency = Latencies::default();
+    let mut wrong = 0;
+    let mut cuts = 0;
     while let Some(seen) = readers.join_next().await {
         let seen = seen.context("a reader panicked")??;
         latency.merge(&seen.latency);

@@ -16,7 +16,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let mut daemon = peer.start()?;
     let rest = until_idle(&mut daemon).await? - began;
     results.record(side, Figure::Held, rest.as_secs_f64());
-    let (adds, looks) = (stub.calls("pin/add").await?, stub.calls("pin/ls").await?);
+    let adds = stub.calls("pin/add").await?;
+    let looks = stub.calls("pin/ls").await?;
     results.note(side, &format!("{count} pins that IPFS holds: {adds} pin/add and {looks} pin/ls calls"));
     daemon.stop().await
 }

@@ -68,9 +68,11 @@ pub(super) async fn age(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
 
 /// Returns the seconds of a join and the MiB of the newcomer's store, after the pins have turned over so often.
 async fn join_after(stage: &Stage<'_>, turnover: u64, results: &mut Results) -> Result<(f64, f64)> {
-    let (cluster, count) = (Cluster::new(stage, Blocks::AsSet)?, stage.settings.pins() / SMALL);
+    let cluster = Cluster::new(stage, Blocks::AsSet)?;
+    let count = stage.settings.pins() / SMALL;
     let (holder, _stub) = cluster.peer(&[], 0.0).await?;
-    let (mut daemon, of_holder) = (holder.start_and_wait().await?, client(&holder).await?);
+    let mut daemon = holder.start_and_wait().await?;
+    let of_holder = client(&holder).await?;
     for round in 1..=turnover {
         for action in [BulkAction::Pin, BulkAction::Unpin] {
             change(stage, &of_holder, action, round * count..(round + 1) * count).await?;
@@ -79,7 +81,8 @@ async fn join_after(stage: &Stage<'_>, turnover: u64, results: &mut Results) -> 
     change(stage, &of_holder, BulkAction::Pin, 0..count).await?;
     settle(&mut daemon).await?;
     if turnover > 0 {
-        let (before, blocks) = (disk_bytes(&holder.data())? as f64 / MIB, of_holder.history().await?.blocks);
+        let before = disk_bytes(&holder.data())? as f64 / MIB;
+        let blocks = of_holder.history().await?.blocks;
         prune(&of_holder).await?;
         let after = disk_bytes(&holder.data())? as f64 / MIB;
         results.note(
@@ -109,12 +112,14 @@ pub(super) async fn returning(stage: &mut Stage<'_>, results: &mut Results) -> R
     let mut large = stage.large.take().context("no large pinset")?;
     let cluster = Cluster::new(stage, Blocks::AsSet)?;
     cluster.admit(&mut large.peer);
-    let (holder, of_holder) = (large.peer.start_and_wait().await?, client(&large.peer).await?);
+    let holder = large.peer.start_and_wait().await?;
+    let of_holder = client(&large.peer).await?;
     // A join of a pruned cluster is the smallest.
     prune(&of_holder).await?;
     let (peer, _stub) = cluster.peer(&[&large.peer], stage.settings.delay).await?;
     let catch_up = async || -> Result<(f64, f64)> {
-        let (daemon, own) = (peer.start_and_wait().await?, client(&peer).await?);
+        let daemon = peer.start_and_wait().await?;
+        let own = client(&peer).await?;
         let wanted = of_holder.crdt_health().await?.fingerprint;
         let is_done =
             async || Ok(own.crdt_health().await.map(|own| !own.dirty && own.fingerprint == wanted)?);
@@ -132,7 +137,8 @@ pub(super) async fn returning(stage: &mut Stage<'_>, results: &mut Results) -> R
     prune(&of_holder).await?;
     let (difference, seconds) = catch_up().await?;
     results.record(Side::Ours, Figure::ReturnShare, 100.0 * difference / all);
-    let (all, difference) = (all / MIB, difference / MIB);
+    let all = all / MIB;
+    let difference = difference / MIB;
     results.note(
         Side::Ours,
         &format!("a join took {all:.1} MiB, the return {difference:.2} MiB and {seconds:.1} s"),

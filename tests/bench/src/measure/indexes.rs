@@ -26,14 +26,18 @@ type Place = Option<(String, u64)>;
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
     let settings = stage.settings;
-    let (seed, quick) = (settings.seed, settings.quick);
+    let seed = settings.seed;
+    let quick = settings.quick;
     let (daemon, large) = stage.start_large(results).await?;
     daemon.stop().await?;
     forget_search_indexes(&large.peer.data())?;
 
     let mut dice = Dice::new(seed);
     let wanted = cids::text(seed, large.count / 2);
-    let (mut up, mut before, mut kills, mut went_back) = (Duration::ZERO, None, 0, 0);
+    let mut up = Duration::ZERO;
+    let mut before = None;
+    let mut kills = 0;
+    let mut went_back = 0;
     let acks = loop {
         let mut daemon = large.peer.start()?;
         daemon.first_answer(&wanted, 200).await?;

@@ -48,7 +48,8 @@ struct Task {
 pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> {
     let Some(ours) = stage.ours.filter(|_| stage.suite.side == Side::Go) else { return Ok(()) };
     let settings = stage.settings;
-    let (held, chained) = (settings.held(), settings.chained());
+    let held = settings.held();
+    let chained = settings.chained();
     for task in [
         Task {
             blocks: Blocks::Batched,
@@ -97,7 +98,8 @@ async fn join(stage: &Stage<'_>, ours: &Suite, results: &mut Results, task: &Tas
         }
     }
     let of = |side| median(rates.get(&side).map_or(&[], Vec::as_slice));
-    let (go, own) = (of(Side::Go)?, of(Side::Ours)?);
+    let go = of(Side::Go)?;
+    let own = of(Side::Ours)?;
     results.record(Side::Go, task.rate, go);
     results.record(Side::Ours, task.rate, own);
     results.record(Side::Ours, task.ratio, own / go);
@@ -142,7 +144,8 @@ impl Scene<'_> {
         holder: &Peer,
         results: &mut Results,
     ) -> Result<(RunningPeer, f64)> {
-        let (count, mut left) = (self.count, TRIES);
+        let count = self.count;
+        let mut left = TRIES;
         loop {
             let (peer, stub) = self.cluster.peer_of(suite, &[holder], self.stage.settings.delay).await?;
             let mut daemon = peer.start()?;
@@ -205,7 +208,9 @@ pub(super) async fn kills(stage: &Stage<'_>, results: &mut Results) -> Result<()
     // The average number of pins to fetch between kills, chosen to spread the kills over the whole sync.
     let step = count / u64::from(settings.kills() + 1);
     let mut dice = Dice::new(settings.seed);
-    let (mut kills, mut behind, mut known) = (0, 0, 0);
+    let mut kills = 0;
+    let mut behind = 0;
+    let mut known = 0;
     let began = Instant::now();
     let mut daemon = peer.start_and_wait().await?;
     while kills < settings.kills() {

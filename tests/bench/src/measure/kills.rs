@@ -23,7 +23,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let mut dice = Dice::new(stage.settings.seed);
     let longest = if stage.settings.quick { 700 } else { 3_000 };
     let mut acked = HashSet::new();
-    let (mut lost, mut lossy_kills, mut total) = (0, 0, 0);
+    let mut lost = 0;
+    let mut lossy_kills = 0;
+    let mut total = 0;
     let mut first = 0;
     for round in 0..stage.settings.kills() {
         let mut load = stage.load(&peer, CONNECTIONS);

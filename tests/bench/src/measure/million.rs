@@ -57,7 +57,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 
 async fn quiet(pid: u32) -> Result<u64> {
     let began = Instant::now();
-    let (mut last, mut changed) = (procfs::write_bytes(pid)?, Instant::now());
+    let mut last = procfs::write_bytes(pid)?;
+    let mut changed = Instant::now();
     while changed.elapsed() < QUIET {
         if began.elapsed() > QUIET_LIMIT {
             bail!(
@@ -69,7 +70,8 @@ async fn quiet(pid: u32) -> Result<u64> {
         tokio::time::sleep(Duration::from_millis(250)).await;
         let now = procfs::write_bytes(pid)?;
         if now != last {
-            (last, changed) = (now, Instant::now());
+            last = now;
+            changed = Instant::now();
         }
     }
     Ok(last)

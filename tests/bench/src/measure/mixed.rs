@@ -76,9 +76,11 @@ impl Share {
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
     let side = stage.suite.side;
-    let (seed, time) = (stage.settings.seed, if stage.settings.quick { QUICK } else { TIME });
+    let seed = stage.settings.seed;
+    let time = if stage.settings.quick { QUICK } else { TIME };
     let (daemon, large) = stage.start_large(results).await?;
-    let (api, count) = (large.peer.api(), large.count);
+    let api = large.peer.api();
+    let count = large.count;
     let idle = procfs::rss_mib(daemon.id())?;
     procfs::reset_peak(daemon.id())?;
     let mut slow = JoinSet::new();

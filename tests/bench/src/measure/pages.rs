@@ -32,7 +32,9 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let settings = stage.settings;
     let described = settings.seed_by == SeedBy::Import;
     let (daemon, large) = stage.start_large(results).await?;
-    let (api, count, folder) = (large.peer.api(), large.count, large.peer.data());
+    let api = large.peer.api();
+    let count = large.count;
+    let folder = large.peer.data();
     tokio::time::sleep(settings.rest()).await;
     file_cache::fill(&folder)?;
     let mut searches = vec![
@@ -115,7 +117,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
 async fn pages(api: SocketAddr, path: &str, found: u64) -> Result<Latencies> {
     let mut connection = Connection::open(api, BUFFER).await?;
     let mut times = Latencies::default();
-    let (mut cursor, mut listed) = (None::<String>, 0);
+    let mut cursor = None::<String>;
+    let mut listed = 0;
     for _ in 0..PAGES {
         let request = match &cursor {
             Some(cursor) => format!("{path}&limit={PAGE}&cursor={cursor}"),

@@ -43,8 +43,9 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
     for one in &mut peers {
         settle(&mut one.daemon).await?;
     }
-    let (mut seen, mut acked, mut pinned) =
-        (Latencies::default(), Latencies::default(), Latencies::default());
+    let mut seen = Latencies::default();
+    let mut acked = Latencies::default();
+    let mut pinned = Latencies::default();
     let half = WARM_UP + settings.replicated();
     for index in WARM_UP..half {
         tokio::time::sleep(PIN_PAUSE).await;
@@ -89,7 +90,8 @@ struct Times {
 impl Path {
     async fn pin(&mut self, cid: &CidText) -> Result<Times> {
         let cid = cids::as_str(cid);
-        let (pin, look) = (post(&format!("/pins/ipfs/{cid}")), get(&format!("/allocations/{cid}")));
+        let pin = post(&format!("/pins/ipfs/{cid}"));
+        let look = get(&format!("/allocations/{cid}"));
         let began = Instant::now();
         self.from.fetch_ok(&pin).await?;
         let acked = began.elapsed();
@@ -106,7 +108,8 @@ impl Path {
     /// Pins `cid` through one peer, and times how long it takes until that peer reports it as pinned on all peers.
     async fn pin_everywhere(&mut self, cid: &CidText) -> Result<Duration> {
         let cid = cids::as_str(cid);
-        let (pin, look) = (post(&format!("/pins/ipfs/{cid}")), get(&format!("/pins/{cid}")));
+        let pin = post(&format!("/pins/ipfs/{cid}"));
+        let look = get(&format!("/pins/{cid}"));
         let began = Instant::now();
         self.from.fetch_ok(&pin).await?;
         while began.elapsed() < LIMIT {

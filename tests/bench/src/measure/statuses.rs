@@ -26,7 +26,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         ("/pins?local=true&filter=pinned", Some(Figure::StatusFilterCpu)),
         ("/pins", None),
     ] {
-        let (mut firsts, mut totals) = (Vec::new(), Vec::new());
+        let mut firsts = Vec::new();
+        let mut totals = Vec::new();
         let cpu = procfs::cpu_seconds(daemon.id())?;
         for _ in 0..REPEATS {
             procfs::reset_peak(daemon.id())?;

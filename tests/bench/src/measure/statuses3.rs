@@ -35,9 +35,11 @@ pub(super) async fn run(stage: &Stage<'_>, results: &mut Results) -> Result<()> 
     let id = first.daemon.id();
     let idle = procfs::rss_mib(id)?;
     procfs::reset_peak(id)?;
-    let (mut firsts, mut totals) = (Vec::new(), Vec::new());
+    let mut firsts = Vec::new();
+    let mut totals = Vec::new();
     for _ in 0..REPEATS {
-        let (mut whole, mut other) = (0, None);
+        let mut whole = 0;
+        let mut other = None;
         let timing = lines(first.peer.api(), "/pins", LIMIT, |line| {
             let pinned = memchr::memmem::find_iter(line, b"\"status\":\"pinned\"").count();
             if pinned == PEERS {

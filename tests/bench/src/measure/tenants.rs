@@ -28,7 +28,8 @@ const ROUNDS: u64 = 3;
 const READS: usize = 200;
 
 async fn call(api: SocketAddr, request: &str, token: Option<&str>, body: &str) -> Result<String> {
-    let (token, length) = (bearer(token), body.len());
+    let token = bearer(token);
+    let length = body.len();
     let bytes =
         format!("{request} HTTP/1.1\r\nHost: 127.0.0.1\r\n{token}Content-Length: {length}\r\n\r\n{body}");
     Ok(String::from_utf8(Connection::open(api, 64 << 10).await?.fetch_ok(bytes.as_bytes()).await?)?)
@@ -36,12 +37,15 @@ async fn call(api: SocketAddr, request: &str, token: Option<&str>, body: &str) -
 
 /// Starts a peer with `count` tenants, and returns their tokens. They are imported, because each request that makes one reads all.
 async fn start(stage: &Stage<'_>, count: u64) -> Result<(RunningPeer, Vec<String>)> {
-    let (mut lines, mut tokens, author) = (String::new(), Vec::new(), PeerId::random().to_string());
+    let mut lines = String::new();
+    let mut tokens = Vec::new();
+    let author = PeerId::random().to_string();
     let tenant =
         Tenant { quota: Quota { max_bytes: Some(1 << 40), max_pins: Some(1 << 30) }, ..Tenant::default() };
     for name in (0..count).map(|number| format!("t{number}")) {
         let token = format!("{TOKEN_PREFIX}{name}");
-        let (hash, scopes) = (access::hash(token.as_bytes()), Scopes::ALL);
+        let hash = access::hash(token.as_bytes());
+        let scopes = Scopes::ALL;
         let grant = Grant {
             hash,
             scopes,
@@ -104,12 +108,16 @@ async fn cost(one: &mut RunningPeer, load: Load) -> Result<[f64; 2]> {
 }
 
 pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<()> {
-    let (side, seed, tenants) =
-        (stage.suite.side, stage.settings.seed, (stage.settings.pins() / PINS_OF_A_TENANT).max(2));
-    let (claims, (mut one, tokens)) = (tenants * PINS_OF_A_TENANT, start(stage, tenants).await?);
-    let (api, in_a_round) = (one.peer.api(), (claims / 200).max(1000));
+    let side = stage.suite.side;
+    let seed = stage.settings.seed;
+    let tenants = (stage.settings.pins() / PINS_OF_A_TENANT).max(2);
+    let claims = tenants * PINS_OF_A_TENANT;
+    let (mut one, tokens) = start(stage, tenants).await?;
+    let api = one.peer.api();
+    let in_a_round = (claims / 200).max(1000);
     one.stub.offer_blocks(seed, claims + 2 * ROUNDS * in_a_round).await?;
-    let (began, mut reads) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut reads = Vec::new();
     // A tenth has outgrown the store's buffers already, so what follows shows the effect of the size alone.
     for part in [0..tenants.div_ceil(10), tenants.div_ceil(10)..tenants] {
         let fill = |number| fill(api, seed, number, &tokens[number as usize]);
@@ -129,7 +137,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         ),
     );
 
-    let (among_a_tenth, among_all) = (reads[0], reads[1]);
+    let among_a_tenth = reads[0];
+    let among_all = reads[1];
     for (figure, place) in [(Figure::TenantListing, 0), (Figure::TenantUsage, 1)] {
         results.record(side, figure, among_all[place] / among_a_tenth[place]);
     }

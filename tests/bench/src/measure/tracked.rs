@@ -22,12 +22,14 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     if start >= enough {
         bail!("the queue was empty before it could be watched ({start} of {count}): use a larger --queued");
     }
-    let (mut done, mut moved) = (start, Instant::now());
+    let mut done = start;
+    let mut moved = Instant::now();
     while done < enough {
         tokio::time::sleep(Duration::from_millis(50)).await;
         let now = one.stub.calls("pin/add").await?;
         if now > done {
-            (done, moved) = (now, Instant::now());
+            done = now;
+            moved = Instant::now();
         } else if moved.elapsed() > STUCK {
             bail!(
                 "timed out after {} s waiting for the next call of pin/add; {done} of {count} came",
@@ -36,7 +38,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
         }
     }
     let rate = (done - start) as f64 / began.elapsed().as_secs_f64();
-    let (lists, adds) = (one.stub.calls("pin/ls").await?, one.stub.calls("pin/add").await?);
+    let lists = one.stub.calls("pin/ls").await?;
+    let adds = one.stub.calls("pin/add").await?;
     results.record(side, Figure::Tracked, rate);
     results.note(
         side,

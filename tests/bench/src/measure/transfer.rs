@@ -13,7 +13,8 @@ pub(super) async fn run(stage: &mut Stage<'_>, results: &mut Results) -> Result<
     let side = stage.suite.side;
     let count = stage.settings.pins();
     let (peer, stub) = stage.create(stage.settings.delay).await?;
-    let (file, copy) = (peer.scratch("pins"), peer.scratch("copy"));
+    let file = peer.scratch("pins");
+    let copy = peer.scratch("copy");
     import_file::write(&file, stage.settings.seed, count)?;
 
     results.record(side, Figure::Import, peer.transfer("import", &file).await?.as_secs_f64());

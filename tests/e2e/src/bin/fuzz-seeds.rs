@@ -75,7 +75,9 @@ impl Corpus {
     /// method names, which the fuzz target reads first.
     fn calls(&self, file: &str) -> Result<()> {
         for vector in self.read(file)? {
-            let (name, call, reply) = (name(&vector)?, bytes(&vector, "hex")?, bytes(&vector, "reply_hex")?);
+            let name = name(&vector)?;
+            let call = bytes(&vector, "hex")?;
+            let reply = bytes(&vector, "reply_hex")?;
             self.write("rpc_call", name, &call)?;
             let Some(method) = METHODS.iter().find(|method| name.contains(&format!("{}-", method.name)))
             else {

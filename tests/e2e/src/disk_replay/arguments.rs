@@ -16,7 +16,9 @@ pub(super) struct Descriptor {
 /// Splits at the commas that are not inside quotes, brackets, braces or parentheses.
 pub(super) fn split(text: &str) -> Vec<&str> {
     let mut parts = Vec::new();
-    let (mut depth, mut from, mut next) = (0_usize, 0, 0);
+    let mut depth = 0_usize;
+    let mut from = 0;
+    let mut next = 0;
     while let Some(byte) = text.as_bytes().get(next) {
         let index = next;
         next += 1;

@@ -104,7 +104,10 @@ impl<'a> Builder<'a> {
             position: call.start,
             text: format!("{}({}", call.name, call.arguments.chars().take(200).collect::<String>()),
         })?;
-        let (thread, returned, start, end) = (call.thread, call.returned(), call.start, call.end);
+        let thread = call.thread;
+        let returned = call.returned();
+        let start = call.start;
+        let end = call.end;
         Ok(meaning.map(|call| Step { thread, returned, start, end, call }))
     }
 
@@ -142,18 +145,22 @@ impl<'a> Builder<'a> {
             }
             SystemCall::CloseRange { first, last } => self.descriptors.close_range(thread, *first, *last),
             SystemCall::Write { descriptor, data, at } => {
-                let (descriptor, data, at) = (descriptor.clone(), std::mem::take(data), *at);
+                let descriptor = descriptor.clone();
+                let data = std::mem::take(data);
+                let at = *at;
                 self.on_write(step, &descriptor, data, at)?;
             }
             SystemCall::Read { descriptor, data } => {
-                let (descriptor, data) = (descriptor.clone(), std::mem::take(data));
+                let descriptor = descriptor.clone();
+                let data = std::mem::take(data);
                 match self.file(step, &descriptor)? {
                     Some(file) => file.offset += returned_len(step),
                     None => self.on_stream(step, &descriptor, Direction::Read, data),
                 }
             }
             SystemCall::Resize { object, len } => {
-                let (object, len) = (object.clone(), *len);
+                let object = object.clone();
+                let len = *len;
                 if let Some(inode) = self.object(step, &object)? {
                     self.resize(step, inode, len);
                 }
@@ -361,7 +368,8 @@ impl<'a> Builder<'a> {
         else {
             return;
         };
-        let (start, end) = (step.start, step.end);
+        let start = step.start;
+        let end = step.end;
         let descriptor = descriptor.number.unwrap_or(-1);
         self.streams.push(StreamIo { start, end, channel, descriptor, direction, data });
     }

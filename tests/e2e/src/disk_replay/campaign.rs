@@ -160,7 +160,8 @@ impl<'a> Campaign<'a> {
 
     fn round(&mut self, scratch: &Path, round: usize, disks: usize) -> Result<()> {
         let seed = Dice::part(self.options.seed, round as u64).next_u64();
-        let (root, folder) = (scratch.join("data"), scratch.join("recording"));
+        let root = scratch.join("data");
+        let folder = scratch.join("recording");
         fs::create_dir_all(&root)?;
         let initial = self.workload.prepare(&root, round, seed).context("preparing the folder")?;
         fs::write(scratch.join("initial"), encode_state(&initial))?;

@@ -5,11 +5,13 @@ use std::{fs, path::Path};
 
 /// Describes the first difference between two folders: in names, lengths or bytes.
 pub(super) fn difference(real: &Path, rebuilt: &Path) -> Result<Option<String>, PowercutError> {
-    let (one, other) = (list(real)?, list(rebuilt)?);
+    let one = list(real)?;
+    let other = list(rebuilt)?;
     let names = |entries: &[(std::ffi::OsString, std::path::PathBuf, bool)]| {
         entries.iter().map(|(name, _, is_folder)| (name.clone(), *is_folder)).collect::<Vec<_>>()
     };
-    let (real_names, rebuilt_names) = (names(&one), names(&other));
+    let real_names = names(&one);
+    let rebuilt_names = names(&other);
     if real_names != rebuilt_names {
         return Ok(Some(format!(
             "{} has {real_names:?}, but {rebuilt_names:?} when rebuilt",

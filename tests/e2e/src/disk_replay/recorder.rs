@@ -63,7 +63,8 @@ impl Recorder {
         strace.stdin(Stdio::piped()).stdout(Stdio::piped());
         strace.stderr(File::create(&errors).map_err(PowercutError::io("create", &errors))?);
         let mut child = strace.spawn().context("strace does not start")?;
-        let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
+        let stdin = child.stdin.take();
+        let stdout = child.stdout.take();
         let mut running = Running { strace: child, errors, stdin, stdout };
         running.wait_for_program()?;
         Ok(running)

@@ -28,7 +28,8 @@ impl Forger {
         let (victim, address) = victim(address)?;
         let config = config(secret, Identity::random())?;
         let me = config.keypair.public().to_peer_id();
-        let (recorder, blocks) = (GossipRecorder::of(victim), Arc::new(Blocks::default()));
+        let recorder = GossipRecorder::of(victim);
+        let blocks = Arc::new(Blocks::default());
         let parts = SwarmParts {
             listener: recorder.clone(),
             blocks: blocks.clone(),

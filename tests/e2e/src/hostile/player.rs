@@ -150,7 +150,8 @@ impl Script {
 
     /// Answers one RPC call with its recorded reply, or resets the stream if no reply was recorded.
     async fn answer(&self, mut stream: BoxedStream) {
-        let (mut call, mut piece) = (Vec::new(), [0; 4096]);
+        let mut call = Vec::new();
+        let mut piece = [0; 4096];
         let reply = async {
             while call.len() < MAX_CALL {
                 if let Some(reply) = self.calls.get(&call) {

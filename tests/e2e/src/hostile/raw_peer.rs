@@ -253,7 +253,8 @@ impl RawStream {
 
     /// Reads until the victim closes or resets the stream, and returns the number of bytes read.
     pub async fn until_end(&mut self) -> usize {
-        let (mut all, mut buffer) = (0, [0; 4096]);
+        let mut all = 0;
+        let mut buffer = [0; 4096];
         loop {
             match self.0.read(&mut buffer).await {
                 Ok(0) | Err(_) => return all,

@@ -117,7 +117,9 @@ fn one_kill(
     after: u64,
 ) -> Result<(Vec<Operation>, u64)> {
     let mut peer = program.start(root).context("before a kill")?;
-    let (clock, port, proxy) = (Clock::default(), peer.port(), peer.proxy);
+    let clock = Clock::default();
+    let port = peer.port();
+    let proxy = peer.proxy;
     let done: Result<Vec<Done>> = std::thread::scope(|scope| {
         let clock = &clock;
         let start = |plan| scope.spawn(move || work(port, proxy, plan, usize::MAX, clock));

@@ -66,7 +66,8 @@ fn is_beginning(heard: &[u8], start: &[u8]) -> bool {
 fn parse(head: &[u8]) -> Option<Request> {
     let head = std::str::from_utf8(head).ok()?;
     let mut words = head.lines().next()?.split(' ');
-    let (method, target) = (words.next()?, words.next()?);
+    let method = words.next()?;
+    let target = words.next()?;
     if let Some(query) = target.strip_prefix("/add?") {
         let cid = query.split_once("&name=n")?.1;
         return Some(Request { cid: cid.to_owned(), name: Some(format!("n{cid}")) });

@@ -70,7 +70,8 @@ fn read(path: &Path) -> Result<Vec<u8>> {
 
 /// Replays records up to the first invalid one. Returns the resulting state and the length of the valid prefix.
 fn records(bytes: &[u8], fault: Fault) -> (State, usize) {
-    let (mut state, mut valid) = (State::new(), 0);
+    let mut state = State::new();
+    let mut valid = 0;
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
         let text = String::from_utf8_lossy(line);
         let Some((sum, record)) = text.split_once(' ') else { break };

@@ -68,7 +68,8 @@ impl Workload for ToyWorkload {
         let mut operations = Vec::new();
         let mut waiting = VecDeque::new();
         // A request line may span several reads. The request is timed by the first read.
-        let (mut heard, mut began) = (Vec::new(), None);
+        let mut heard = Vec::new();
+        let mut began = None;
         for io in recording.streams() {
             match (io.direction, io.descriptor) {
                 (Direction::Read, 0) => {
@@ -98,7 +99,9 @@ impl Workload for ToyWorkload {
 
 fn operation(line: &str, requested: u64) -> Option<Operation> {
     let mut words = line.split(' ');
-    let (verb, key, value) = (words.next()?, words.next()?, words.next()?);
+    let verb = words.next()?;
+    let key = words.next()?;
+    let value = words.next()?;
     let effect = if verb == "put" { Effect::Put(value.to_owned()) } else { Effect::Remove };
     Some(Operation {
         label: verb.to_owned(),

@@ -16,7 +16,10 @@ pub(super) fn cid(seed: u64, key: usize) -> String {
 
 fn expiry(number: Name) -> String {
     let at = number % SPAN;
-    let (days, hours, minutes, seconds) = (at / 86_400, at / 3600 % 24, at / 60 % 60, at % 60);
+    let days = at / 86_400;
+    let hours = at / 3600 % 24;
+    let minutes = at / 60 % 60;
+    let seconds = at % 60;
     format!("2100-01-{:02}T{hours:02}:{minutes:02}:{seconds:02}Z", days + 1)
 }
 

@@ -51,7 +51,8 @@ mod tests {
 
     #[test]
     fn an_outage_lasts_twice_as_long_as_the_cut() {
-        let (mut links, start) = (Links::default(), Instant::now());
+        let mut links = Links::default();
+        let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         assert_eq!(links.connected_since(&[0, 1, 2]), None);
         links.cut(&[false, false, true], at(10));

@@ -52,7 +52,8 @@ impl<'a> Nemesis<'a> {
     /// # Errors
     /// When a peer exits on its own, or a fault cannot be injected.
     pub(super) fn run(mut self, summary: &mut StormSummary) -> Result<()> {
-        let (mut kills, mut partitions) = (self.options.kills, self.options.partitions);
+        let mut kills = self.options.kills;
+        let mut partitions = self.options.partitions;
         while kills + partitions > 0 {
             self.pause(50, 1000)?;
             // A run must time at least one election. Until it has, only kill leaders whose followers can elect a

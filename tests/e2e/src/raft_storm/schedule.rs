@@ -146,7 +146,8 @@ mod tests {
 
     #[test]
     fn a_pin_is_replaced_after_many_requests_or_unknown_outcomes() {
-        let (slots, mut dice) = (Slots::default(), Dice::new(1));
+        let slots = Slots::default();
+        let mut dice = Dice::new(1);
         for _ in 0..200 {
             slots.choose(0, &mut dice);
         }

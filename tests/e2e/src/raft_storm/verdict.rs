@@ -114,7 +114,8 @@ fn explain(load: &Load<'_>, lines: &BTreeSet<String>, summary: &mut StormSummary
     }
     for (key, mut calls) in calls {
         let outcome = Outcome::Is(left.remove(&cid(load.seed, key)));
-        let (began, ended) = (last + 1, Some(last + 2));
+        let began = last + 1;
+        let ended = Some(last + 2);
         calls.push(Call { client: usize::MAX, peer: 0, key, request: Request::Read, began, ended, outcome });
         if let Err(error) = check(key, &calls) {
             summary.unexplained += 1;

@@ -29,7 +29,8 @@ use std::fs;
 
 /// Adds a file of three blocks, and returns its CID once it is pinned.
 fn add(peer: &TestPeer, seed: u64) -> (String, Vec<u8>) {
-    let (path, bytes) = (peer.path("file"), random_bytes(seed, 600_000));
+    let path = peer.path("file");
+    let bytes = random_bytes(seed, 600_000);
     fs::write(&path, &bytes).unwrap();
     let cid = peer.add(&path, &[]).unwrap();
     peer.until_pinned(&cid).unwrap();
@@ -54,8 +55,11 @@ fn fetch(stranger: &Kubo, cid: &str) {
 }
 
 fn content_flows_both_ways(network: &ClosedNetwork) -> (TestPeer, Kubo) {
-    let (peer, reader, mut holder) = (network.peer(None, &[]), network.stranger(), network.stranger());
-    let (id, (file, bytes)) = (public_id(&peer), add(&peer, 1));
+    let peer = network.peer(None, &[]);
+    let reader = network.stranger();
+    let mut holder = network.stranger();
+    let id = public_id(&peer);
+    let (file, bytes) = add(&peer, 1);
     assert_ne!(id, peer.peer.id());
     // Servers that are asked directly prove that the record is with them.
     until("a server names the peer as provider", || network.providers(&file).contains(&id));
@@ -141,7 +145,8 @@ fn no_block_of_many_small_files_is_lost_on_its_way() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
-    let (peer, holder) = (network.peer(None, &[]), network.stranger());
+    let peer = network.peer(None, &[]);
+    let holder = network.stranger();
     cluster_testkit::files::fill(&peer.path("files"), 1500, 16 << 10).unwrap();
     let cid = holder.ipfs(&["add", "-rQ", peer.path("files").to_str().unwrap()]).unwrap();
     peer.rest("POST", &format!("/pins/{cid}?origins={}", address_of(&holder))).unwrap();
@@ -154,7 +159,8 @@ fn no_block_of_many_small_files_is_lost_on_its_way() {
 #[ignore = "needs namespaces"]
 fn a_folder_comes_from_several_providers_of_which_none_has_all() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
-    let (peer, holders) = (network.peer(None, &[]), [&network.stranger(), &network.servers[0]]);
+    let peer = network.peer(None, &[]);
+    let holders = [&network.stranger(), &network.servers[0]];
     let files = holders.map(|holder| holder.add_random(2 << 20).unwrap());
     let links = json!(files.each_ref().map(|file| json!({"/": file})));
     fs::write(peer.path("links"), links.to_string()).unwrap();

@@ -8,7 +8,8 @@ use cluster_testkit::{
 use std::{env, fs, os::unix::fs::PermissionsExt, path::Path};
 
 fn share_content_and_then_swap_stores(consensus: &'static str) {
-    let (folder, programs) = (tempfile::tempdir().unwrap(), env::var("CLUSTER_AARCH64_BIN").unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let programs = env::var("CLUSTER_AARCH64_BIN").unwrap();
     let [service, ctl] = ["cluster-service", "cluster-ctl"].map(|name| -> &'static Path {
         let wrapper = folder.path().join(name);
         fs::write(
@@ -26,8 +27,8 @@ fn share_content_and_then_swap_stores(consensus: &'static str) {
     cluster.add_peer(Node, &[]).unwrap();
     cluster.members[0].until_offers(2).unwrap();
     cluster.add(20, 2, &[]);
-    let (large, content) =
-        (cluster.members[1].path("large"), cluster_testkit::content::random_bytes(7, 5 << 20));
+    let large = cluster.members[1].path("large");
+    let content = cluster_testkit::content::random_bytes(7, 5 << 20);
     fs::write(&large, &content).unwrap();
     let cid = cluster.members[1].ctl_with(ctl, &["add", "-Q", "--wait", large.to_str().unwrap()]).unwrap();
     cluster.files.insert(cid.trim().to_owned(), content);

@@ -98,12 +98,14 @@ fn installed(list: &str, commands: &[&[&str]]) -> PathBuf {
         if entry.path().is_dir() {
             continue;
         }
-        let (text, copy) = (fs::read(entry.path()).unwrap(), folder.join(entry.file_name()));
+        let text = fs::read(entry.path()).unwrap();
+        let copy = folder.join(entry.file_name());
         if fs::read(&copy).ok().as_ref() != Some(&text) {
             fs::write(copy, text).unwrap();
         }
     }
-    let (wanted, stamp) = (fs::read(folder.join(list)).unwrap(), folder.join(format!("{list}.installed")));
+    let wanted = fs::read(folder.join(list)).unwrap();
+    let stamp = folder.join(format!("{list}.installed"));
     if fs::read(&stamp).ok().as_ref() != Some(&wanted) {
         for command in commands {
             let status = Command::new(command[0]).args(&command[1..]).current_dir(&folder).status().unwrap();
@@ -144,7 +146,8 @@ async fn proxy_behaves_like_kubo(runner: Runner, script: &[&str], takes_url: boo
 
 /// Compares the outputs of a script. `more` are differences besides [`DIFFERENCES`]; a name stands for all that begin so.
 fn assert_same(expected: &str, printed: &str, more: &[(&str, &str)], log: &str) {
-    let (expected, printed): (Vec<_>, Vec<_>) = (expected.lines().collect(), printed.lines().collect());
+    let expected: Vec<_> = expected.lines().collect();
+    let printed: Vec<_> = printed.lines().collect();
     assert!(expected.len() > 50, "{expected:?}");
     let mut differences = Vec::new();
     for (of_daemon, of_peer) in expected.iter().zip(&printed) {
@@ -221,7 +224,8 @@ async fn aioipfs_works_with_the_proxy() {
 async fn clients_of_the_rest_api_work() {
     let node = Runner::node();
     let one = TestPeer::with_kubo(&[("CLUSTER_RESTAPI_BASICAUTHCREDENTIALS", LOGIN)]).unwrap();
-    let (api, kubo) = (url(one.peer.rest()), url(one.ipfs.api()));
+    let api = url(one.peer.rest());
+    let kubo = url(one.ipfs.api());
     // Run `ipfs-cluster-api` first, while the pinset is empty: that older library cannot parse a listing of several
     // pins.
     all_are_good(&node.run(&["ipfs-cluster-api.js", &api, LOGIN]).await);
@@ -251,7 +255,8 @@ async fn clients_of_the_pinning_service_api_work() {
     let ann = [("Authorization", AUTHORIZATION.to_owned())];
     let token = Connection::open(port).unwrap().request_with_headers("POST", "/token", &ann, b"").unwrap();
     let token: serde_json::Value = serde_json::from_slice(&token.body).unwrap();
-    let (api, token) = (format!("http://127.0.0.1:{port}"), token["token"].as_str().unwrap());
+    let api = format!("http://127.0.0.1:{port}");
+    let token = token["token"].as_str().unwrap();
     let content = one.add_random(1000).unwrap().to_string();
     all_are_good(&node.run(&["pinning-service-client.js", &api, token, &content]).await);
 

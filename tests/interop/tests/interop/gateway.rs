@@ -31,7 +31,8 @@ fn header<'a>(response: &'a Response, name: &str) -> Option<&'a str> {
 
 /// Adds a site to `kubo`, and returns the CIDs of the site and of a dag-cbor document that links to it.
 fn add_site(kubo: &TestPeer) -> (String, String) {
-    let (site, ipfs) = (kubo.path("site"), kubo.ipfs.kubo.as_ref().unwrap());
+    let site = kubo.path("site");
+    let ipfs = kubo.ipfs.kubo.as_ref().unwrap();
     for folder in ["ą ę/empty", "with-index", "sharded"] {
         fs::create_dir_all(site.join(folder)).unwrap();
     }
@@ -70,7 +71,8 @@ fn the_gateway_answers_as_kubos_does() {
     let mut compare = |path: &str, headers: &[(&str, &str)]| {
         let path = format!("/ipfs/{}", path.replace("SITE", &site).replace("DOC", &document));
         let get = |peer: &TestPeer| peer.get(&path, headers).expect(&path);
-        let (ours, theirs) = (get(&node), get(&kubo));
+        let ours = get(&node);
+        let theirs = get(&kubo);
         let mut differs = |what: &str, ours: String, theirs: String| {
             differences.extend(
                 (ours != theirs).then(|| format!("{path} {headers:?}: {what}: {ours}, not {theirs}")),

@@ -31,7 +31,9 @@ fn daemon() -> Daemon {
 
 fn connector(daemon: &Daemon, change: impl FnOnce(&mut KuboConfig)) -> Kubo {
     let mut config = KuboConfig::new(daemon.api().parse().unwrap());
-    (config.ipfs_request_timeout, config.pin_timeout, config.unpin_timeout) = (LIMIT, LIMIT, LIMIT);
+    config.ipfs_request_timeout = LIMIT;
+    config.pin_timeout = LIMIT;
+    config.unpin_timeout = LIMIT;
     change(&mut config);
     Kubo::new(config).unwrap()
 }
@@ -97,7 +99,8 @@ fn until_pinning(daemon: &Daemon) {
 
 #[tokio::test]
 async fn the_connector_keeps_the_contract_with_kubo() {
-    let (daemon, folder) = (daemon(), tempfile::tempdir().unwrap());
+    let daemon = daemon();
+    let folder = tempfile::tempdir().unwrap();
     let kubo = connector(&daemon, |_| ()).keeping_blocks(folder.path().to_owned());
     cluster_testkit::connector_conformance::check(&kubo).await.unwrap();
     cluster_testkit::connector_conformance::check_collection(&kubo).await.unwrap();

@@ -55,7 +55,8 @@ async fn a_go_peer_and_one_of_ours_share_pins() {
     let sides @ [go, ours] = [&cluster.members[0], &cluster.members[1]];
     cluster.until_all_see(2).await.unwrap();
 
-    let (pinned, unpinned) = ([TrackerStatus::Pinned; 2], [TrackerStatus::Unpinned; 2]);
+    let pinned = [TrackerStatus::Pinned; 2];
+    let unpinned = [TrackerStatus::Unpinned; 2];
     for (from, to) in [(go, ours), (ours, go)] {
         // Add the content only to the Kubo of `to`, then pin it through `from`.
         let cid = to.add_random(1 << 20).unwrap();

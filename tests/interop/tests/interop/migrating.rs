@@ -207,7 +207,8 @@ async fn until_pinned(peers: &[&Peer], cids: &[&Cid]) {
 #[tokio::test]
 async fn peers_migrate_one_by_one_and_back() {
     let lab = Lab::new();
-    let (mut other, mut moved) = (lab.peer("other"), lab.peer("moved"));
+    let mut other = lab.peer("other");
+    let mut moved = lab.peer("moved");
     // Use an RSA identity, as peers created by old Go versions do.
     let rsa: serde_json::Value = serde_json::from_str(RSA).unwrap();
     let rsa = serde_json::json!({"id": rsa["id"], "private_key": rsa["private_key"]});
@@ -216,7 +217,9 @@ async fn peers_migrate_one_by_one_and_back() {
     other.start_old("");
     moved.start_old("--bootstrap \"$OTHER\"");
     until_all_see_each_other(&[&other, &moved]).await;
-    let [a, b, c] = [other.add(), other.add(), moved.add()];
+    let a = other.add();
+    let b = other.add();
+    let c = moved.add();
     other.pin(&a, "first").await;
     moved.pin(&b, "second").await;
     until_pinned(&[&other, &moved], &[&a, &b]).await;
@@ -272,12 +275,14 @@ async fn peers_migrate_one_by_one_and_back() {
 #[tokio::test]
 async fn a_whole_cluster_migrates_and_back() {
     let lab = Lab::new();
-    let (mut first, mut second) = (lab.peer("first"), lab.peer("second"));
+    let mut first = lab.peer("first");
+    let mut second = lab.peer("second");
     second.machine.set("OTHER", first.one.peer.swarm_address());
     first.start_old("");
     second.start_old("--bootstrap \"$OTHER\"");
     until_all_see_each_other(&[&first, &second]).await;
-    let [a, b] = [first.add(), second.add()];
+    let a = first.add();
+    let b = second.add();
     first.pin(&a, "first").await;
     second.pin(&b, "second").await;
     until_pinned(&[&first, &second], &[&a, &b]).await;
@@ -376,7 +381,8 @@ async fn a_raft_cluster_migrates() {
 fn our_folder_converts_to_gos_format() {
     let lab = Lab::new();
     let mut machine = Machine::new(&lab.path("work"), &lab.programs(), "/ip4/127.0.0.1/tcp/1").unwrap();
-    let (old, new) = (lab.path("old"), lab.path("new"));
+    let old = lab.path("old");
+    let new = lab.path("new");
     machine.set("OLD", old.to_str().unwrap());
     machine.set("NEW", new.to_str().unwrap());
     assert!(machine.try_run("cluster-service --config \"$OLD\" init").unwrap().0.success());

@@ -31,7 +31,8 @@ fn transcript(binary: &KuboBinary, api: &str, folder: &Path) -> String {
 #[ignore = "needs curl"]
 fn kubos_command_line_prints_the_same_and_the_manual_lists_what_is_refused() {
     let binary = KuboBinary::find_or_build(None).unwrap();
-    let (kubo, peer) = (Kubo::start(&binary).unwrap(), TestPeer::start(Holder::Node, &[]).unwrap());
+    let kubo = Kubo::start(&binary).unwrap();
+    let peer = TestPeer::start(Holder::Node, &[]).unwrap();
     let (of_kubo, of_node) = thread::scope(|scope| {
         let of_kubo = scope.spawn(|| transcript(&binary, kubo.api(), &peer.path("with-kubo")));
         let of_node = transcript(

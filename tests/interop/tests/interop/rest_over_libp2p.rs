@@ -14,7 +14,8 @@ use std::process::Command;
 #[ignore = "needs go-cluster"]
 async fn gos_ctl_reaches_a_peer_by_the_id_of_its_api() {
     const USER: &str = "alice:pa55word";
-    let (identity, [address]) = (owner().unwrap(), free_ports().unwrap().map(loopback));
+    let identity = owner().unwrap();
+    let [address] = free_ports().unwrap().map(loopback);
     let [id, key] = ["id", "private_key"].map(|part| identity[part].as_str().unwrap());
     let variables = [
         ("CLUSTER_RESTAPI_LIBP2PLISTENMULTIADDRESS", &*address),

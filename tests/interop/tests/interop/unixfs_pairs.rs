@@ -27,10 +27,12 @@ async fn compare(binary: &KuboBinary, daemon: Daemon, numbers: impl Iterator<Ite
     kubo.ipfs(&["config", "Import.UnixFSHAMTDirectorySizeThreshold", &format!("{threshold}B")]).unwrap();
     kubo.restart().unwrap();
     let api = KuboApi::new(&kubo);
-    let (mut count, mut passed_over) = (0, 0);
+    let mut count = 0;
+    let mut passed_over = 0;
     for number in numbers {
         let pair = Pair::new(number, daemon);
-        let (expected, found) = (api.import(&pair).await, ours::import(&pair));
+        let expected = api.import(&pair).await;
+        let found = ours::import(&pair);
         match (expected, found) {
             (Ok(_), Ok(found)) if may_be_miscounted(&pair, &found) => passed_over += 1,
             (Ok(expected), Ok(found)) => check(number, &pair, &expected, &found),

@@ -39,7 +39,9 @@ fn rows() -> BTreeMap<(String, String), Vec<Row>> {
 }
 
 fn chunks(data: &[u8], options: &Options) -> Vec<Vec<u8>> {
-    let (mut buffer, mut rest, mut chunks) = (ChunkBuffer::new(options.chunker), data, Vec::new());
+    let mut buffer = ChunkBuffer::new(options.chunker);
+    let mut rest = data;
+    let mut chunks = Vec::new();
     while !rest.is_empty() {
         let count = rest.read(buffer.space()).unwrap();
         buffer.advance(count);
@@ -64,7 +66,8 @@ fn check(file: &str, data: &[u8], rows: &[Row]) -> usize {
             made.push((format, chunks.iter().map(leaf).collect()));
         }
         let leaves = &made.iter().find(|(other, _)| *other == format).unwrap().1;
-        let (mut tree, mut blocks) = (FileTree::new(&options, Attributes::default()), VecDeque::new());
+        let mut tree = FileTree::new(&options, Attributes::default());
+        let mut blocks = VecDeque::new();
         for leaf in leaves {
             tree.push(leaf.clone(), &mut blocks).unwrap();
         }

@@ -1,7 +1,5 @@
-//! Rolling upgrades from the programs of earlier releases.
+//! Rolling upgrades from the programs of the previous release.
 
-mod history;
 mod shards;
-mod tables;
 mod tenants;
 mod volunteers;

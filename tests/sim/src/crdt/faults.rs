@@ -47,9 +47,15 @@ impl Faults {
         let mut rate = |max: u64| {
             if chance.permille(300) { 0 } else { u32::try_from(chance.within(0..max)).unwrap_or(0) }
         };
-        let (lost, repeated, slow) = (rate(400), rate(200), rate(150));
-        let (corrupt, unanswered, failed_commits, failed_jobs) = (rate(60), rate(200), rate(40), rate(300));
-        let (slow_answers, slow_fetches) = (rate(700), rate(1500));
+        let lost = rate(400);
+        let repeated = rate(200);
+        let slow = rate(150);
+        let corrupt = rate(60);
+        let unanswered = rate(200);
+        let failed_commits = rate(40);
+        let failed_jobs = rate(300);
+        let slow_answers = rate(700);
+        let slow_fetches = rate(1500);
         let replicas = 5 + chance.index(3);
         let reconciles = chance.permille(500);
         Self {
@@ -81,7 +87,9 @@ impl Faults {
     pub(super) fn crowd(replicas: usize, chance: &mut Chance) -> Self {
         let mut faults = Self::of(chance);
         faults.end();
-        let (duration, requests, partners) = (600_000, 10, 8);
+        let duration = 600_000;
+        let requests = 10;
+        let partners = 8;
         Self {
             replicas,
             duration,
@@ -114,7 +122,8 @@ impl Faults {
 /// Returns a CRDT engine configuration with random delta batching, and with timers shortened for the simulation.
 pub(super) fn engine_config(chance: &mut Chance) -> EngineConfig {
     let millis = Duration::from_millis;
-    let (mut batching, mut slow_delta_time) = (None, Duration::ZERO);
+    let mut batching = None;
+    let mut slow_delta_time = Duration::ZERO;
     match chance.index(4) {
         0 => batching = Batching::new(chance.within(2..8), millis(chance.within(500..8000))),
         1 => slow_delta_time = millis(chance.within(500..5000)),

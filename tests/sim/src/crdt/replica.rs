@@ -100,7 +100,7 @@ impl Replica {
     }
 
     /// Starts the replica's simulated process from the current contents of its store. Without a `run`, it writes blocks as
-    /// Go peers and earlier releases do.
+    /// Go peers do.
     pub(super) fn start(&mut self, now: UnixMillis, run: Option<u64>) -> Result<()> {
         let engine = CrdtEngine::new(self.config.clone());
         let config = WriterConfig {

@@ -25,7 +25,8 @@ pub(super) fn rows(replica: &Replica, tree: Tree) -> Result<Vec<Row>> {
 /// Returns why the cluster has not converged yet, or `None` if it has. `reconciles` says whether the replicas have
 /// partners.
 pub(super) fn unrest(replicas: &[Replica], reconciles: bool) -> Result<Option<String>> {
-    let (mut common, mut floor) = (None, None);
+    let mut common = None;
+    let mut floor = None;
     let has_lost_blocks = replicas.iter().any(|replica| replica.was_restored);
     for (peer, replica) in replicas.iter().enumerate() {
         let Some(process) = &replica.process else { return Ok(Some(format!("replica {peer} is down"))) };
@@ -49,14 +50,16 @@ pub(super) fn unrest(replicas: &[Replica], reconciles: bool) -> Result<Option<St
                 return Ok(Some(format!("replica {peer} has {key:?} in {:?}", row.state)));
             }
         }
-        let (view, holds) = (replica.store.snapshot()?, replica.ipfs.pinned());
+        let view = replica.store.snapshot()?;
+        let holds = replica.ipfs.pinned();
         for (key, row) in rows(replica, Tree::Tracker)?.iter().filter(|_| replica.was_restored) {
             let is_pinned = TrackerRow::decode(row).is_some_and(|row| row.state == TrackedState::Pinned);
             if is_pinned && !holds.contains_key(&PinKey::from_bytes(key)?) {
                 return Ok(Some(format!("replica {peer} has yet to notice that {key:?} is not pinned")));
             }
         }
-        let (past, own_floor) = (read_past(&*view)?, Floor::read(&*view)?);
+        let past = read_past(&*view)?;
+        let own_floor = Floor::read(&*view)?;
         if past.is_pruning || *floor.get_or_insert_with(|| own_floor.clone()) != own_floor {
             return Ok(Some(format!("replica {peer} has yet to prune")));
         }

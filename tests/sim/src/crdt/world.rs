@@ -81,7 +81,8 @@ impl World {
     ) -> Result<Self> {
         let mut replicas = Vec::new();
         for number in 0..faults.replicas {
-            let (config, look_up_each) = (config(&mut chance), chance.within(0..3));
+            let config = config(&mut chance);
+            let look_up_each = chance.within(0..3);
             let space = if chance.permille(300) { 1 + chance.index(3) } else { usize::MAX };
             replicas.push(Replica::new(peer_id(number)?, config, look_up_each, space)?);
         }
@@ -123,7 +124,8 @@ impl World {
         self.run_until(end)?;
         self.read_back()?;
         self.end_faults()?;
-        let (give_up_at, limit) = (self.now.plus(QUIET_LIMIT / 3), self.now.plus(QUIET_LIMIT));
+        let give_up_at = self.now.plus(QUIET_LIMIT / 3);
+        let limit = self.now.plus(QUIET_LIMIT);
         loop {
             self.run_until(self.now.plus(Duration::from_millis(500)))?;
             let reconciles = self.faults.partners > 0;
@@ -140,7 +142,8 @@ impl World {
     }
 
     fn plan_everything(&mut self) {
-        let (peers, duration) = (self.faults.replicas, self.faults.duration);
+        let peers = self.faults.replicas;
+        let duration = self.faults.duration;
         for peer in 0..peers {
             let late = peer >= peers - self.faults.late;
             let at =
@@ -153,7 +156,8 @@ impl World {
             }
         }
         for _ in 0..self.faults.requests {
-            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            let at = self.chance.within(0..duration);
+            let peer = self.chance.index(peers);
             self.plan_in(at, peer, Happening::Client);
             // Often a second request follows almost at once, as if the user had changed their mind.
             if self.chance.permille(250) {
@@ -161,7 +165,8 @@ impl World {
                 self.plan_in(at, peer, Happening::Client);
             }
         }
-        let (mut at, pause) = (0, self.chance.within(2000..8000));
+        let mut at = 0;
+        let pause = self.chance.within(2000..8000);
         for _ in 0..self.faults.moves {
             at += self.chance.within(0..pause);
             let peer = self.chance.index(3);
@@ -170,7 +175,8 @@ impl World {
             }
         }
         for _ in 0..self.faults.crashes {
-            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            let at = self.chance.within(0..duration);
+            let peer = self.chance.index(peers);
             self.plan_in(at, peer, Happening::Crash);
         }
         for _ in 0..self.faults.partitions {
@@ -181,9 +187,11 @@ impl World {
         }
         self.plan_history();
         for _ in 0..6 {
-            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            let at = self.chance.within(0..duration);
+            let peer = self.chance.index(peers);
             self.plan_in(at, peer, Happening::Audit);
-            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            let at = self.chance.within(0..duration);
+            let peer = self.chance.index(peers);
             self.plan_in(at, peer, Happening::Collect);
         }
     }
@@ -363,7 +371,8 @@ impl World {
     }
 
     fn on_engine_tick(&mut self, peer: Peer) -> Result<()> {
-        let (now, random) = (self.now, self.chance.any());
+        let now = self.now;
+        let random = self.chance.any();
         let Some(process) = &mut self.replicas[peer].process else { return Ok(()) };
         process.tick = None;
         if process.engine.deadline() <= now {
@@ -411,7 +420,8 @@ impl World {
 
     fn on_start(&mut self, peer: Peer) -> Result<()> {
         self.say(peer, || "starts".to_owned());
-        let (now, random) = (self.now, self.chance.any());
+        let now = self.now;
+        let random = self.chance.any();
         let run = self.chance.permille(750).then(|| self.chance.any());
         self.replicas[peer].start(now, run)?;
         self.compare_shown(peer).context("after a start")?;

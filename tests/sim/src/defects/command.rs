@@ -40,7 +40,8 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     let mut survivors = Vec::new();
     for defect in &chosen {
         for simulator in &defect.caught_by {
-            let (name, simulator) = (defect.name.as_str(), simulator.name());
+            let name = defect.name.as_str();
+            let simulator = simulator.name();
             let label = format!("{name:26} {simulator}");
             let Some((seed, reason)) = simulate(&program, simulator, name, arguments.first, arguments.seeds)?
             else {
@@ -66,7 +67,8 @@ fn build(defects: &Defects, debug: bool) -> Result<PathBuf> {
     let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| workspace().join("target"), PathBuf::from);
     let folder = path::absolute(target)?.join("defects");
     // A target folder of its own: in the usual one, cargo would take the patched crates for the real ones.
-    let (source, output) = (folder.join("source"), folder.join("build"));
+    let source = folder.join("source");
+    let output = folder.join("build");
     defects.write_copy(&source)?;
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["build", "--locked", "--package=cluster-sim"]);

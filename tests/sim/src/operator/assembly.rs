@@ -73,9 +73,11 @@ fn crdt(
     board: &MetricsBoard,
     signals: FeedSender<TrackerSignal>,
 ) -> Result<Agreement> {
-    let (machine, link) = (link.machine.clone(), Arc::new(link.clone()));
-    let (store, local, is_follower): (Arc<dyn Datastore>, _, _) =
-        (Arc::new(machine.store()), machine.id, machine.is_follower);
+    let machine = link.machine.clone();
+    let link = Arc::new(link.clone());
+    let store: Arc<dyn Datastore> = Arc::new(machine.store());
+    let local = machine.id;
+    let is_follower = machine.is_follower;
     let batching = Batching::new(100, 15 * SECOND).filter(|_| link.world.setup.batches);
     let config =
         EngineConfig { rebroadcast_interval: ANNOUNCE, batching, ..EngineConfig::of_role(is_follower) };
@@ -88,7 +90,8 @@ fn crdt(
         Sharing::Never
     });
     let (WriterThread { pinset, tracker, .. }, commits) = start_crdt_writer(writer, signals)?;
-    let (trusted, cluster_name) = (trust.clone(), Arc::<str>::from("simulated"));
+    let trusted = trust.clone();
+    let cluster_name = Arc::<str>::from("simulated");
     let (inbox, messages) =
         CrdtInbox::new(store.clone(), Arc::new(move |peer| trusted.is_trusted(peer)), cluster_name.clone());
     let inbox = inbox.answering(is_follower, pinset.life());
@@ -109,8 +112,8 @@ fn crdt(
         batches: pinset.batches(),
         ready: watch::channel(true).1,
         start: Box::new(move |peer| {
-            let (gossip, may_listen) =
-                ((!is_follower).then(|| link.clone() as _), peer.sync_status.may_listen());
+            let gossip = (!is_follower).then(|| link.clone() as _);
+            let may_listen = peer.sync_status.may_listen();
             let parts =
                 CrdtParts { pinset, store, blocks: link.clone(), gossip, rpc: link, local, may_listen };
             Ok(CrdtWorker::start(engine, parts, commits, messages, CancellationToken::new()).map(drop)?)
@@ -119,7 +122,8 @@ fn crdt(
 }
 
 async fn raft(link: &Link, signals: FeedSender<TrackerSignal>) -> Result<Agreement> {
-    let (store, local): (Arc<dyn Datastore>, _) = (Arc::new(link.machine.store()), link.machine.id);
+    let store: Arc<dyn Datastore> = Arc::new(link.machine.store());
+    let local = link.machine.id;
     let writer =
         Writer::open(store.clone(), RaftBackend::default(), writer_config(local, AppliedOn::Quorum))?;
     let WriterThread { pinset, tracker, .. } = start_raft_writer(writer, signals)?;
@@ -198,7 +202,8 @@ fn settings(machine: &Machine, keyring: Arc<Keyring>, joins: bool) -> PeerConfig
 
 /// Starts the peer of `machine`, and has it join its cluster.
 pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) -> Result<()> {
-    let (link, store): (_, Arc<dyn Datastore>) = (Link::new(world, machine), Arc::new(machine.store()));
+    let link = Link::new(world, machine);
+    let store: Arc<dyn Datastore> = Arc::new(machine.store());
     let node = real_node::open(machine).await?;
     let (kept, keyring, joins) = {
         let State { folder, joins, .. } = &*machine.state.lock();
@@ -215,11 +220,15 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         trust.await_bootstrap([through]);
     }
     link.refused.lock().extend(trust.forgotten());
-    let (board, informers, (signals, tracked)) = (MetricsBoard::new(machine.id), Informers::new(0), feed());
+    let board = MetricsBoard::new(machine.id);
+    let informers = Informers::new(0);
+    let (signals, tracked) = feed();
     let Agreement { consensus, members, tracker, inbox, batches, ready, start } =
         if world.setup.is_raft { raft(&link, signals).await? } else { crdt(&link, &trust, &board, signals)? };
 
-    let (ports, watch, in_flight) = (Arc::new(link.clone()), IpfsWatch::default(), InFlight::default());
+    let ports = Arc::new(link.clone());
+    let watch = IpfsWatch::default();
+    let in_flight = InFlight::default();
     let peers = ContentPeers {
         network: ports.clone(),
         exchange: ports.clone(),
@@ -259,8 +268,8 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
     };
     let mut config = settings(machine, keyring.clone(), joins.is_some());
     if world.setup.is_crowd {
-        (config.ping_interval, config.storage_limit) =
-            (15 * SECOND, machine.is_follower.then_some(FOLLOWER_LIMIT));
+        config.ping_interval = 15 * SECOND;
+        config.storage_limit = machine.is_follower.then_some(FOLLOWER_LIMIT);
     }
     config.sync.batches = world.setup.batches;
     let ping = config.ping_interval;
@@ -311,7 +320,8 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         store: store.clone(),
         in_flight,
     };
-    let (heard, sync_status) = (informers.clone(), peer.sync_status.clone());
+    let heard = informers.clone();
+    let sync_status = peer.sync_status.clone();
     spawn(InformersWorker::new(config, parts, informers.clone()).run());
     spawn(watch.clone().run(ipfs.clone(), move |_| heard.publish_all_now()));
     spawn(LostPinDetector::new(store.clone(), ipfs.clone(), tracker.clone(), watch).run());

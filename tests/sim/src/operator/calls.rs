@@ -11,7 +11,6 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use cluster_fetch::LocalSource;
 use cluster_runtime::simulation::spawn_on;
@@ -58,7 +57,8 @@ impl Calls {
         needs_trust: bool,
         work: impl FnOnce(Arc<dyn PeerCalls>) -> F + Send + 'static,
     ) -> Answer<'static, T> {
-        let (link, peer) = (self.link.clone(), self.peer);
+        let link = self.link.clone();
+        let peer = self.peer;
         let broken = || CallError::Unreachable { cause: "no connection".to_owned() };
         Box::pin(async move {
             link.travel().await;
@@ -131,10 +131,6 @@ impl PeerCalls for Calls {
         self.call(TRUSTED, async move |peer| peer.holdings().await)
     }
 
-    fn exchange_facts(&self, from: PeerId, facts: Rows) -> Answer<'_, Rows> {
-        self.call(OPEN, async move |peer| peer.exchange_facts(from, facts).await)
-    }
-
     fn recover(&self, key: PinKey) -> Answer<'_, LocalPinStatus> {
         self.call(TRUSTED, async move |peer| peer.recover(key).await)
     }
@@ -188,7 +184,8 @@ impl fmt::Display for Calls {
 impl ContentSource for Calls {
     fn fetch<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<Option<Bytes>>, SourceError>> {
         Box::pin(self.read(cids).inspect(|blocks| {
-            let (world, bytes) = (&self.link.world, blocks.iter().flatten().flatten().map(Bytes::len).sum());
+            let world = &self.link.world;
+            let bytes = blocks.iter().flatten().flatten().map(Bytes::len).sum();
             world.meter(&self.link.machine, "checked", bytes);
             world.machine(&self.peer).inspect(|holder| world.meter(holder, "uploaded", bytes));
         }))

@@ -26,7 +26,8 @@ pub(super) fn live_claims(machine: &Machine) -> Result<Vec<Claim>> {
 
 /// The invariant: the pin has at least the factors and the lifetime of the claim.
 pub(super) fn check_served(machine: &Machine, claim: &Claim) -> Result<()> {
-    let (cid, owner) = (claim.pin.cid, &claim.owner);
+    let cid = claim.pin.cid;
+    let owner = &claim.owner;
     let figures = |Pin { options, .. }: &Pin| {
         let factors = [options.replication.min, options.replication.max]
             .map(|factor| u64::from(factor.cast_unsigned()));
@@ -42,7 +43,8 @@ pub(super) fn check_served(machine: &Machine, claim: &Claim) -> Result<()> {
 /// With Raft, the invariant and the quota of pins hold at every moment.
 pub(super) fn look(world: &World) -> Result<()> {
     for machine in world.members().iter().filter(|_| world.setup.has_tenants && world.setup.is_raft) {
-        let (mut claims, rows) = (live_claims(machine)?, tables_of(machine)?.rows);
+        let mut claims = live_claims(machine)?;
+        let rows = tables_of(machine)?.rows;
         // A tenant's new replication reaches its claims first and their pins next, so only `judge` checks those factors.
         for claim in &mut claims {
             if rows
@@ -95,7 +97,8 @@ fn check_promises(world: &World, machine: &Machine, claims: &[Claim]) -> Result<
         ensure!(has_owner, "a pin stays without an owner: {cid}");
         let has_size = on_cid.iter().all(|claim| claim.size.is_some() || claim.owner.is_operator());
         let is_whole = |member: &Machine| {
-            let (content, dag) = (member.content.lock(), &promises.pins[cid].dag);
+            let content = member.content.lock();
+            let dag = &promises.pins[cid].dag;
             content.pins.contains(cid) && dag.iter().all(|block| content.intact(block).is_some())
         };
         ensure!(

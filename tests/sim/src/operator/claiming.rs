@@ -24,8 +24,8 @@ const SHARED_CIDS: usize = 4;
 
 pub(super) async fn create_tenants(world: &World) -> Option<()> {
     for name in TENANTS {
-        let (owner, max_pins) =
-            (name.parse::<Owner>().ok()?.full_id().parse().ok()?, (name == SMALL.0).then_some(SMALL.1));
+        let owner = name.parse::<Owner>().ok()?.full_id().parse().ok()?;
+        let max_pins = (name == SMALL.0).then_some(SMALL.1);
         let edit =
             Box::new(move |tenant: &mut cluster_core::tenant::Tenant| tenant.quota.max_pins = max_pins);
         world.joined_writer()?.command(async |peer| peer.tenants()?.create(owner, edit).await).await;
@@ -39,8 +39,10 @@ pub(super) async fn act(world: &Arc<World>) -> Option<()> {
     if cids.len() < SHARED_CIDS && (cids.is_empty() || world.chance(30)) {
         return upload(world, world.pick(TENANTS[..2].iter())?.parse().ok()?).await;
     }
-    let (cid, first) = (world.pick(cids)?, world.below(4) as usize);
-    let (one, other) = (TENANTS[first].parse().ok()?, TENANTS[(first + 1) % 4].parse().ok()?);
+    let cid = world.pick(cids)?;
+    let first = world.below(4) as usize;
+    let one = TENANTS[first].parse().ok()?;
+    let other = TENANTS[(first + 1) % 4].parse().ok()?;
     match world.below(100) {
         0..45 => of_tenant(world, cid, one).await,
         45..85 => tokio::join!(of_tenant(world, cid, one), of_tenant(world, cid, other)).0,
@@ -85,7 +87,9 @@ enum Act {
 }
 
 async fn submit(world: &World, machine: &Machine, cid: Cid, owner: &Owner, act: Act) -> Option<Outcome> {
-    let (mut pin, by, key) = (Pin::new(cid), caller(owner), PinKey::from_cid(&cid));
+    let mut pin = Pin::new(cid);
+    let by = caller(owner);
+    let key = PinKey::from_cid(&cid);
     (pin.options.name, pin.options.replication) = (format!("{SECRET} name"), some_factors(world)?);
     let expiry = now().plus(Duration::from_secs(5 + world.below(20))).seconds();
     pin.options.expire_at = (act == Act::PinThatExpires).then_some(expiry);
@@ -112,7 +116,8 @@ async fn of_tenant(world: &World, cid: Cid, owner: Owner) -> Option<()> {
         Act::Unpin,
         Act::Undo,
     ];
-    let (machine, act) = (world.writer()?, world.pick(acts)?);
+    let machine = world.writer()?;
+    let act = world.pick(acts)?;
     let (was, is_known) = {
         let promises = world.promises.lock();
         let was = promises.claims.get(&(cid, owner.clone())).map(|(due, _)| *due);
@@ -146,8 +151,9 @@ async fn of_tenant(world: &World, cid: Cid, owner: Owner) -> Option<()> {
 }
 
 async fn of_operator(world: &World, cid: Cid) -> Option<()> {
-    let (machine, key, act) =
-        (world.writer()?, PinKey::from_cid(&cid), world.pick(["pin", "pin", "unpin", "unpin", "force"])?);
+    let machine = world.writer()?;
+    let key = PinKey::from_cid(&cid);
+    let act = world.pick(["pin", "pin", "unpin", "unpin", "force"])?;
     let mut pin = Pin::new(cid);
     (pin.options.name, pin.options.replication) = ("of the operator".to_owned(), some_factors(world)?);
     world.promises.lock().may_be_operators.extend((act == "pin").then_some(cid));
@@ -176,7 +182,8 @@ async fn of_operator(world: &World, cid: Cid) -> Option<()> {
 }
 
 async fn remove_tenant(world: &World) -> Option<()> {
-    let (machine, name) = (world.writer()?, LEAVING.parse().ok()?);
+    let machine = world.writer()?;
+    let name = LEAVING.parse().ok()?;
     machine.command(async |peer| peer.tenants()?.remove(name, true).await).await?.ok()?;
     world.note("removed tenants", machine);
     Some(())

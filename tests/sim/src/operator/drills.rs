@@ -50,7 +50,8 @@ fn first_of(seed: u64) -> (&'static str, Fits, Act) {
 pub(super) fn setup(world: &World, seed: u64) -> Setup {
     let (_, fits, _) = first_of(seed);
     loop {
-        let (is_raft, nodes) = (world.chance(25), 50 * world.below(3));
+        let is_raft = world.chance(25);
+        let nodes = 50 * world.below(3);
         let batches = !is_raft && world.chance(30);
         let setup = Setup { drill: Some(seed), is_raft, nodes, batches, ..Setup::default() };
         if fits(&setup) {

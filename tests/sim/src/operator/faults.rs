@@ -18,7 +18,8 @@ pub(super) fn reboot(world: &Arc<World>) -> Option<()> {
 }
 
 pub(super) fn stop_for(world: &Arc<World>, machine: &Arc<Machine>, millis: Range<u64>) {
-    let (world, machine) = (world.clone(), machine.clone());
+    let world = world.clone();
+    let machine = machine.clone();
     world.note("reboots", &machine);
     machine.stop();
     rewire(&world);
@@ -66,11 +67,13 @@ fn split(world: &Arc<World>, is_moved: impl Fn(&Machine) -> bool, millis: Range<
             world.all().into_iter().filter(|machine| machine.state.lock().side == from && is_moved(machine));
         Vec::from_iter(moved.map(|machine| {
             let mut state = machine.state.lock();
-            (state.side, state.upsets) = (to, state.upsets + 1);
+            state.side = to;
+            state.upsets += 1;
             machine.number
         }))
     };
-    let (world, side) = (world.clone(), 1 + world.below(1 << 30));
+    let side = 1 + world.below(1 << 30);
+    let world = world.clone();
     world.note("partitions", format_args!("{:?}", change_sides(&world, (0, side), &is_moved)));
     world.clone().meanwhile(async move {
         world.pause(millis).await;

@@ -58,7 +58,10 @@ impl Crowd {
         cluster_runtime::simulation::run(0, async move {
             let mut world = World::new(2, Trace::Off);
             let setup = &mut Arc::get_mut(&mut world).context("the world is shared")?.setup;
-            (setup.is_crowd, setup.is_raft, setup.batches, setup.nodes) = (true, false, false, 100);
+            setup.is_crowd = true;
+            setup.is_raft = false;
+            setup.batches = false;
+            setup.nodes = 100;
             let cost = Box::pin(self.play(&world, heap)).await;
             std::mem::take(&mut *world.machines.lock()).iter().for_each(|machine| machine.stop());
             cost

@@ -153,7 +153,8 @@ impl ContentBlocks for Daemon {
     fn upload(&self, messages: BoxStream<'static, UploadMessage>) -> Reply<'_, ()> {
         Box::pin(async move {
             let _arriving = self.machine.content.lock().arriving.clone();
-            let (id, mut roots) = (cluster_runtime::random().to_string(), UploadRoots::default());
+            let id = cluster_runtime::random().to_string();
+            let mut roots = UploadRoots::default();
             let blocks: Vec<_> =
                 messages.filter_map(|message| std::future::ready(roots.note(message))).collect().await;
             let upload = KeptStream { id, ended: cluster_runtime::now(), roots: roots.finish()? };

@@ -78,7 +78,8 @@ impl Machine {
         is_follower: bool,
         joins: Option<PeerId>,
     ) -> Result<Arc<Self>> {
-        let (id, number) = (key.public().to_peer_id(), world.machines.lock().len());
+        let id = key.public().to_peer_id();
+        let number = world.machines.lock().len();
         let (forgotten, peerstore, keyring) = Default::default();
         let folder = Folder { store: new_store(&id)?, forgotten, trust: None, secret, keyring, peerstore };
         // In the other courses, the stores are like those of a release that did not record this.
@@ -142,8 +143,10 @@ impl Machine {
             return;
         }
         let host = simulation::host(state.clock, 2);
-        (state.host, state.run) = (Some(host), run.unwrap_or_else(cluster_runtime::random));
-        let (world, machine) = (world.clone(), self.clone());
+        state.host = Some(host);
+        state.run = run.unwrap_or_else(cluster_runtime::random);
+        let world = world.clone();
+        let machine = self.clone();
         drop(spawn_on(host, async move {
             if let Err(error) = Box::pin(assembly::run(&world, &machine, host)).await {
                 world.fail(format!("{machine} does not start: {error:#}"));
@@ -155,7 +158,8 @@ impl Machine {
     pub(super) fn stop(&self) {
         let mut state = self.state.lock();
         let (Some(host), running) = (state.host.take(), state.running.take()) else { return };
-        (state.folder.store, state.upsets) = (state.folder.store.power_cut(), state.upsets + 1);
+        state.folder.store = state.folder.store.power_cut();
+        state.upsets += 1;
         if let Some(node) = &mut state.node {
             node.index = node.index.power_cut();
         }

@@ -46,7 +46,8 @@ pub(super) async fn eventful_drain(world: Arc<World>) -> Option<()> {
 
 /// A pin is renamed on a peer that is cut off, while its holder is drained and removed.
 pub(super) async fn rename_during_a_drain(world: Arc<World>) -> Option<()> {
-    let (away, machine) = (world.writer()?, pick_leaving(&world)?);
+    let away = world.writer()?;
+    let machine = pick_leaving(&world)?;
     let cid = only_on(&world, &machine).filter(|_| away.id != machine.id);
     if cid.is_some() {
         cut_off(&world, &away, 15_000..25_000);

@@ -27,7 +27,8 @@ fn records_on(machine: &Machine) -> Result<BTreeMap<PeerId, IpnsRecord>> {
 
 /// No peer goes back, unless a store was lost. The blocks of a version are owed until another one has replaced it.
 pub(super) fn look(world: &World) -> Result<()> {
-    let (mut promises, mut newest) = (world.promises.lock(), BTreeMap::new());
+    let mut promises = world.promises.lock();
+    let mut newest = BTreeMap::new();
     for machine in world.members().iter().filter(|_| world.setup.has_names) {
         for (key, record) in records_on(machine)? {
             let before = promises.served.insert((machine.number, key), record.sequence());
@@ -55,7 +56,8 @@ pub(super) fn judge(world: &World) -> Result<()> {
     let Some(machine) = members.iter().find(|machine| world.setup.has_names && !machine.is_follower) else {
         return Ok(());
     };
-    let (records, mut kept) = (records_on(machine)?, BTreeSet::new());
+    let records = records_on(machine)?;
+    let mut kept = BTreeSet::new();
     for (_, name) in tables_of(machine)?.rows.list::<Names>() {
         let (key, last) = name.key.zip(name.versions.keys().max()).context("a name has no version")?;
         let record = IpnsRecord::verify(key, records.get(&key).context("a name has lapsed")?.bytes(), now())?;

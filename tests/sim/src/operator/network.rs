@@ -27,7 +27,8 @@ type HasPath = fn(&World, &Machine, &Machine) -> bool;
 
 /// Returns whether both accept one secret from each other.
 fn shares_secret(one: &Running, other: &Machine) -> bool {
-    let (Some(other), ours) = (other.running(), one.keyring.accepted()) else { return false };
+    let Some(other) = other.running() else { return false };
+    let ours = one.keyring.accepted();
     let mut common = other.keyring.accepted().into_iter().filter(|secret| ours.contains(secret));
     common.any(|secret| {
         one.keyring.admits(secret.fingerprint(), &other.link.machine.id)
@@ -53,7 +54,8 @@ pub(super) fn rewire(world: &World) {
     let all = world.all();
     let pairs = all.iter().flat_map(|one| all[one.number + 1..].iter().map(move |other| (one, other)));
     for (one, other) in pairs {
-        let (pair, is_possible) = ((one.number, other.number), can_connect(one, other));
+        let pair = (one.number, other.number);
+        let is_possible = can_connect(one, other);
         let has_changed = match is_possible {
             true => {
                 !world.links.lock().contains(&pair) && world.chance(50) && world.links.lock().insert(pair)
@@ -216,7 +218,8 @@ impl Blocks for Link {
     fn announce(&self, _: Cid) {}
 
     fn offer(&self, _: &[Cid], announcement: &[u8]) {
-        let (from, announcement) = (self.machine.id, announcement.to_vec());
+        let from = self.machine.id;
+        let announcement = announcement.to_vec();
         self.send_to_all(World::delivers, move |other| {
             other.inbox.iter().for_each(|inbox| inbox.on_direct_heads(from, &announcement))
         });

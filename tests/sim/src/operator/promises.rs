@@ -159,7 +159,9 @@ pub(super) fn is_among<'a>(block: &LongCid, blocks: impl IntoIterator<Item = &'a
 
 impl PinPromise {
     pub(super) fn of_upload(dag: Vec<LongCid>) -> Self {
-        let (due, blocks, changed) = (Due::Present, Blocks::Owed, Instant::now());
+        let due = Due::Present;
+        let blocks = Blocks::Owed;
+        let changed = Instant::now();
         Self {
             due,
             blocks,
@@ -173,6 +175,8 @@ impl PinPromise {
     }
 
     pub(super) fn give_up(&mut self) {
-        (self.due, self.blocks, self.is_in_doubt) = (Due::Either, Blocks::NotOwed, true);
+        self.due = Due::Either;
+        self.blocks = Blocks::NotOwed;
+        self.is_in_doubt = true;
     }
 }

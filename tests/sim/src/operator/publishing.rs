@@ -57,7 +57,9 @@ pub(super) fn act(world: &Arc<World>) {
 }
 
 async fn publish(world: &World) -> Option<()> {
-    let (machine, rolls_back, replication) = (world.writer()?, world.chance(35), some_factors(world)?);
+    let machine = world.writer()?;
+    let rolls_back = world.chance(35);
+    let replication = some_factors(world)?;
     let import = ImportChoices {
         chunker: Some("size-32".to_owned()),
         cid_version: Some(1),
@@ -80,7 +82,8 @@ async fn publish(world: &World) -> Option<()> {
         sequence: None,
         pin: PinOptions { replication, ..PinOptions::default() },
     };
-    let (before, began) = (world.dht.lock().clone(), Instant::now());
+    let before = world.dht.lock().clone();
+    let began = Instant::now();
     let answer = machine
         .command(async |peer| peer.names()?.publish(meant, content, edit, Caller::default()).await)
         .await?;
@@ -88,7 +91,8 @@ async fn publish(world: &World) -> Option<()> {
         .inspect_err(|error| world.note("refused publications", format_args!("{machine}: {error}")))
         .ok()?
         .name;
-    let (key, version) = (name.key?, name.current()?);
+    let key = name.key?;
+    let version = name.current()?;
     world.note(
         if rolls_back { "roll-backs" } else { "publications" },
         format_args!("{key} {} is {} on {machine}, {replication}", version.sequence, version.cid),
@@ -101,7 +105,8 @@ async fn publish(world: &World) -> Option<()> {
             version.sequence
         ));
     }
-    let (dag, mut promises) = (dag_of(world, &version.cid)?, world.promises.lock());
+    let dag = dag_of(world, &version.cid)?;
+    let mut promises = world.promises.lock();
     // A disk or a store that went meanwhile may have had what was confirmed.
     if promises.set_back.is_some_and(|at| at >= began) || !machine.is_member() {
         return None;

@@ -57,7 +57,8 @@ pub(super) fn back_up(world: &Arc<World>) -> Option<Later> {
     world.say(format_args!("{machine} is stopped for a backup"));
     machine.stop();
     rewire(world);
-    let (backup, on_their_way) = (machine.store().power_cut(), world.promises.lock().unsettled());
+    let backup = machine.store().power_cut();
+    let on_their_way = world.promises.lock().unsettled();
     machine.start(world, None);
     Some(Box::new(move |world| {
         Box::pin(async move {
@@ -94,7 +95,8 @@ pub(super) fn snapshot_of(
         let state = machine.state.lock();
         (state.folder.copy(), state.run)
     };
-    let (content, mut on_their_way) = (machine.content.lock().clone(), world.promises.lock().unsettled());
+    let content = machine.content.lock().clone();
+    let mut on_their_way = world.promises.lock().unsettled();
     // While a writer is silent, nothing counts as delivered. Such a pin may come back, but must not get lost.
     let is_undelivered = folder.store.snapshot().ok()?.get(Tree::Meta, UNDELIVERED_KEY).ok()?.is_some();
     let may_come_back = if is_undelivered { pins_of(&machine).ok()? } else { Vec::new() };

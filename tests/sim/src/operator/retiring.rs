@@ -28,8 +28,8 @@ const REST_LIMIT: Duration = Duration::from_mins(5);
 
 pub(super) async fn invite(world: Arc<World>) -> Option<()> {
     let inviter = world.writer().filter(|_| world.members().len() < 5)?;
-    let (is_follower, key) =
-        (world.setup.lists_trust && world.chance(20), Keypair::ed25519_from_bytes(world.bytes::<32>()).ok()?);
+    let is_follower = world.setup.lists_trust && world.chance(20);
+    let key = Keypair::ed25519_from_bytes(world.bytes::<32>()).ok()?;
     let id = key.public().to_peer_id();
     let peer = inviter.running()?.peer.clone();
     let init = inviter.command(async move |api| {
@@ -63,7 +63,8 @@ pub(super) async fn invite(world: Arc<World>) -> Option<()> {
 
 /// Gets rid of a machine without a verdict. A voter of Raft must run until it is removed.
 fn give_up(world: &Arc<World>, machine: Arc<Machine>) {
-    let (world, peer) = (world.clone(), machine.id);
+    let world = world.clone();
+    let peer = machine.id;
     machine.state.lock().stage = Stage::Leaving;
     world.clone().meanwhile(async move {
         for _ in 0..if world.setup.is_raft { 30 } else { 0 } {
@@ -104,14 +105,16 @@ pub(super) async fn drain(world: Arc<World>) -> Option<()> {
 
 pub(super) async fn drain_of(world: Arc<World>, machine: Arc<Machine>) -> Option<()> {
     let first = world.writer().unwrap_or_else(|| machine.clone());
-    let (peer, began) = (machine.id, Instant::now());
+    let peer = machine.id;
+    let began = Instant::now();
     let begun = first.command(async move |api| api.repairs()?.order(Order::Drain(peer)).await).await;
     world.note("drains", format_args!("{machine} on {first}: {begun:?}"));
     world.clone().meanwhile(async move {
         while matches!(begun, Some(Ok(()))) && began.elapsed() < PATIENCE && !world.promises.lock().is_closing
         {
             world.pause(0..3000).await;
-            let (Some(judge), asked) = (world.writer(), Instant::now()) else { continue };
+            let Some(judge) = world.writer() else { continue };
+            let asked = Instant::now();
             let Some(Ok(drain)) = judge.command(async move |api| api.repairs()?.drain(peer).await).await
             else {
                 continue;
@@ -147,7 +150,9 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
     };
     world.clone().meanwhile(async move {
         let upsets = || [&judge, &witness, &machine].map(|machine| machine.state.lock().upsets);
-        let (peer, asked, before) = (machine.id, Instant::now(), upsets());
+        let peer = machine.id;
+        let asked = Instant::now();
+        let before = upsets();
         world.say(format_args!("{judge} is to remove {machine}"));
         let answer = judge
             .command(async move |api| {
@@ -185,7 +190,8 @@ pub(super) async fn remove(world: Arc<World>) -> Option<()> {
 /// Removes a machine that was destroyed. Somebody may later switch it on again, without its content.
 pub(super) async fn remove_gone(world: Arc<World>) -> Option<()> {
     let machine = world.pick(world.all().into_iter().filter(|machine| machine.stage() == Stage::Gone))?;
-    let (peer, judge) = (machine.id, world.joined_writer()?);
+    let peer = machine.id;
+    let judge = world.joined_writer()?;
     let answer = judge
         .command(async move |api| {
             api.membership()?.remove_peer(peer, Removal { forget: true, force: false }).await

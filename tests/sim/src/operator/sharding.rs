@@ -26,7 +26,8 @@ use tokio::time::timeout;
 const SHARD_SIZE: usize = 64 << 10;
 
 pub(super) async fn act(world: &World) -> Option<()> {
-    let (machine, root) = (world.writer()?, world.pick(world.promises.lock().roots.keys().copied()));
+    let machine = world.writer()?;
+    let root = world.pick(world.promises.lock().roots.keys().copied());
     match (world.below(10), root) {
         (0..3, _) | (_, None) => add(world, &machine).await,
         (3..6, Some(root)) => edit(world, &machine, root).await,
@@ -143,10 +144,11 @@ async fn restore(world: &World, machine: &Machine, root: Cid) -> Option<()> {
 /// Checks that the records keep what is promised, and that the claims follow them.
 pub(super) fn judge(world: &World) -> Result<()> {
     for machine in world.members().iter().filter(|machine| world.setup.has_shards && !machine.is_follower) {
-        let (promises, view) = (world.promises.lock(), machine.store().snapshot()?);
+        let promises = world.promises.lock();
+        let view = machine.store().snapshot()?;
         for (root, shards) in &promises.roots {
-            let (are, record) =
-                (|due| shards.iter().all(|shard| promises.pins[shard].due == due), record_of(machine, root));
+            let are = |due| shards.iter().all(|shard| promises.pins[shard].due == due);
+            let record = record_of(machine, root);
             ensure!(record.is_none() || !are(Due::Absent), "a removed root is back: {root}");
             if are(Due::Present) {
                 let record = record.with_context(|| format!("an acknowledged root is lost: {root}"))?;

@@ -79,7 +79,8 @@ pub(super) fn restore(
     mut rows: Vec<(Tree, Row)>,
     replaced: Option<&dyn Snapshot>,
 ) -> Result<()> {
-    let (mut pins, store) = (take_pins(&mut rows), machine.store());
+    let mut pins = take_pins(&mut rows);
+    let store = machine.store();
     pins.iter_mut().for_each(|pin| _ = expiry::restore_pin(pin, replaced, now()));
     if world.setup.is_raft {
         fill(machine, RaftBackend::default(), pins)?;

@@ -51,7 +51,8 @@ fn choose(
     world: &World,
     fits: impl Fn(&PinPromise, Option<&Pin>, bool) -> bool,
 ) -> Option<(Arc<Machine>, Cid)> {
-    let (machine, promises) = (world.writer()?, world.promises.lock());
+    let machine = world.writer()?;
+    let promises = world.promises.lock();
     let fitting = promises.pins.iter().filter(|(cid, pin)| {
         !pin.is_in_doubt && fits(pin, stored_pin(&machine, cid).as_ref(), promises.is_everywhere(cid))
     });
@@ -294,7 +295,8 @@ pub(super) async fn collect_on(world: &World, machine: &Machine) -> Option<()> {
 }
 
 pub(super) async fn create_token(world: Arc<World>) -> Option<()> {
-    let (machine, name) = (world.writer()?, world.promises.lock().tokens.len().to_string());
+    let machine = world.writer()?;
+    let name = world.promises.lock().tokens.len().to_string();
     let word = machine
         .command(async |peer| {
             peer.tokens()?
@@ -316,7 +318,8 @@ pub(super) async fn create_token(world: Arc<World>) -> Option<()> {
 
 pub(super) async fn revoke_token(world: Arc<World>) -> Option<()> {
     let live = Vec::from_iter(world.promises.lock().tokens.iter().map(|token| token.due == Due::Present));
-    let (machine, place) = (world.writer()?, world.pick((0..live.len()).filter(|place| live[*place]))?);
+    let machine = world.writer()?;
+    let place = world.pick((0..live.len()).filter(|place| live[*place]))?;
     let answer = machine
         .command(async move |peer| {
             peer.tokens()?.revoke(TokenName { tenant: None, name: place.to_string() }).await
@@ -324,7 +327,7 @@ pub(super) async fn revoke_token(world: Arc<World>) -> Option<()> {
         .await;
     world.note("revocations", format_args!("{place} on {machine}"));
     let token = &mut world.promises.lock().tokens[place];
-    (token.due, token.changed) =
-        (if matches!(answer, Some(Ok(_))) { Due::Absent } else { Due::Either }, Instant::now());
+    token.due = if matches!(answer, Some(Ok(_))) { Due::Absent } else { Due::Either };
+    token.changed = Instant::now();
     Some(())
 }

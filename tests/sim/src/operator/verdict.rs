@@ -44,7 +44,8 @@ fn differs_only_by_lost_rows(world: &World, of_follower: &Rows, of_writers: &Row
 
 /// Returns in what a member differs from the first, or what it has on its way; `None` if all agree.
 fn difference(world: &World) -> Result<Option<String>> {
-    let (mut first, mut of_writers) = (None, None);
+    let mut first = None;
+    let mut of_writers = None;
     let mut members = world.members();
     members.sort_by_key(|machine| machine.is_follower);
     for machine in members {
@@ -126,11 +127,13 @@ pub(super) async fn watch(world: Arc<World>) {
 }
 
 fn check_blocks(world: &World) -> Result<()> {
-    let (members, agree) = (world.members(), difference(world)?.is_none());
+    let members = world.members();
+    let agree = difference(world)?.is_none();
     let mut promises = world.promises.lock();
     promises.on_look(agree);
     for cid in Vec::from_iter(promises.pins.keys().copied()) {
-        let (is_everywhere, promises) = (promises.is_everywhere(&cid), &mut *promises);
+        let is_everywhere = promises.is_everywhere(&cid);
+        let promises = &mut *promises;
         let Some(pin) = promises.pins.get_mut(&cid) else { continue };
         let lost = Vec::from_iter(
             pin.dag
@@ -145,7 +148,8 @@ fn check_blocks(world: &World) -> Result<()> {
             Blocks::NotOwed | Blocks::Restored(_)
                 if pin.due == Due::Present && is_everywhere && is_held() =>
             {
-                (pin.blocks, pin.last_held) = (Blocks::Owed, Instant::now());
+                pin.blocks = Blocks::Owed;
+                pin.last_held = Instant::now();
             }
             Blocks::NotOwed if pin.due == Due::Present && is_everywhere && lost.is_empty() => {
                 pin.blocks = Blocks::Restored(Instant::now())
@@ -275,7 +279,8 @@ pub(super) async fn judge(world: &World) -> Result<()> {
 }
 
 fn trace_copies(world: &World, judge: &Machine) -> Result<()> {
-    let (members, promises) = (world.members(), world.promises.lock());
+    let members = world.members();
+    let promises = world.promises.lock();
     for Pin { cid, allocations, .. } in pins_of(judge)? {
         let allocated =
             Vec::from_iter(allocations.iter().filter_map(|peer| Some(world.machine(peer)?.number)));

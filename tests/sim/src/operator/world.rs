@@ -17,7 +17,8 @@ const FIRST_SEED_WITH_SHARDS: u64 = 700;
 impl World {
     pub(super) fn new(seed: u64, trace: Trace) -> Arc<Self> {
         let mut dice = Dice::new(seed);
-        let (is_raft, nodes) = (dice.chance(25), [0, 50, 100][dice.index(3)]);
+        let is_raft = dice.chance(25);
+        let nodes = [0, 50, 100][dice.index(3)];
         let [batches, lists_trust, has_snapshots] =
             [30, 50, 60].map(|percent| !is_raft && dice.chance(percent));
         let (machines, links, promises, tally, failure, busy) = Default::default();

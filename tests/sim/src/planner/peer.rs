@@ -62,7 +62,9 @@ impl Peer {
 
     /// Stops the peer. It forgets all that is not on its disk.
     pub(super) fn stop(&mut self) {
-        (self.is_running, self.misfits, self.planner) = (false, 0, Planner::new(self.config.clone()));
+        self.is_running = false;
+        self.misfits = 0;
+        self.planner = Planner::new(self.config.clone());
         self.heard.fill(None);
     }
 
@@ -75,7 +77,8 @@ impl Peer {
         version.holders.iter().for_each(|holder| self.counts[*holder] += 1);
         let set = |set: &mut BTreeSet<usize>, is_in| if is_in { set.insert(pin) } else { set.remove(&pin) };
         set(&mut self.irregular, !(min..=max).contains(&version.holders.len()));
-        let (is_allocated, has_copy) = (version.holders.contains(&me), self.copies.contains(&pin));
+        let is_allocated = version.holders.contains(&me);
+        let has_copy = self.copies.contains(&pin);
         set(&mut self.surplus, has_copy && !is_allocated);
         if is_allocated && !has_copy {
             self.lacking.entry(pin).or_insert((CopyState::Fetching, 0));

@@ -21,14 +21,16 @@ fn number_of(key: &PinKey) -> usize {
 
 impl World {
     pub(super) fn plan(&mut self, me: usize) -> Result<()> {
-        let (now, situation) = (self.peers[me].clock(self.now), self.situation(me));
+        let now = self.peers[me].clock(self.now);
+        let situation = self.situation(me);
         if self.peers[me].planner.observe(now, &situation) != Role::Plans {
             return Ok(());
         }
         if self.peers[me].planner.wants_survey(now) {
             let sets =
                 BTreeSet::from_iter((0..self.pins.len()).filter_map(|pin| HolderSet::of(&self.pin(me, pin))));
-            let (spaces, sets) = (self.spaces(me), Vec::from_iter(sets.into_iter().map(|set| (set, 1))));
+            let spaces = self.spaces(me);
+            let sets = Vec::from_iter(sets.into_iter().map(|set| (set, 1)));
             self.peers[me].planner.on_survey(now, spaces, &sets);
             self.reads += 1;
         }
@@ -76,7 +78,9 @@ impl World {
             } else {
                 Ping::Expired
             };
-            let (is_leaving, candidacy, misfits) = (peer.is_draining, peer.planner.candidacy(), peer.misfits);
+            let is_leaving = peer.is_draining;
+            let candidacy = peer.planner.candidacy();
+            let misfits = peer.misfits;
             (
                 self.ids[other],
                 Seen {
@@ -90,7 +94,8 @@ impl World {
                 },
             )
         });
-        let (irregular, wall) = (own.irregular.len() as u64, own.clock(self.now));
+        let irregular = own.irregular.len() as u64;
+        let wall = own.clock(self.now);
         Situation {
             peers: seen.collect(),
             irregular,
@@ -159,10 +164,12 @@ impl World {
     }
 
     fn submit(&mut self, me: usize, Repair { key, allocations }: Repair) -> Result<()> {
-        let (pin, now) = (number_of(&key), self.now);
+        let pin = number_of(&key);
+        let now = self.now;
         let holders =
             allocations.iter().map(|id| self.ids.iter().position(|other| other == id).context("a stranger"));
-        let (before, holders) = (&self.peers[me].pinset[pin], holders.collect::<Result<Vec<_>>>()?);
+        let before = &self.peers[me].pinset[pin];
+        let holders = holders.collect::<Result<Vec<_>>>()?;
         self.note(|| {
             format!(
                 "peer {me} moves pin {pin} {:?} from {:?} to {holders:?}",
@@ -171,10 +178,8 @@ impl World {
         });
 
         let has_copy = |peer: &&usize| self.peers[**peer].copies.contains(&pin);
-        let (dropped, added) = (
-            Vec::from_iter(before.holders.iter().filter(|peer| !holders.contains(peer))),
-            Vec::from_iter(holders.iter().filter(|peer| !before.holders.contains(peer))),
-        );
+        let dropped = Vec::from_iter(before.holders.iter().filter(|peer| !holders.contains(peer)));
+        let added = Vec::from_iter(holders.iter().filter(|peer| !before.holders.contains(peer)));
         // A Go peer would unpin at once.
         let is_covered = !dropped.iter().any(has_copy)
             || holders.iter().filter(has_copy).count() >= self.pins[pin].factors.0;

@@ -15,7 +15,8 @@ const SLACK: u64 = 90;
 pub(super) fn play(seed: u64, trace: Trace) -> Result<Summary> {
     let mut dice = Dice::new(seed);
     let peers = 5 + if dice.chance(15) { dice.index(46) } else { dice.index(8) };
-    let (kind, spare) = (dice.below(5), 1 + dice.index(3));
+    let kind = dice.below(5);
+    let spare = 1 + dice.index(3);
     let mut world = World::new(dice, trace, peers, spare, if kind == 4 { 200 } else { 30 })?;
     world.pass(20)?;
     match kind {
@@ -71,7 +72,9 @@ impl World {
         self.must_replace(peers);
         for peer in peers {
             let peer = &mut self.peers[*peer];
-            (peer.is_destroyed, peer.copies, peer.surplus) = (true, BTreeSet::new(), BTreeSet::new());
+            peer.is_destroyed = true;
+            peer.copies = BTreeSet::new();
+            peer.surplus = BTreeSet::new();
         }
     }
 
@@ -79,8 +82,8 @@ impl World {
     fn short_outage(&mut self) -> Result<()> {
         let running = self.running();
         let count = if self.dice.chance(30) { running.len() } else { 1 + self.dice.index(running.len()) };
-        let (mut stopped, limit) =
-            (self.pick(count, &running), if count == running.len() { 5 * GRACE } else { GRACE / 2 });
+        let mut stopped = self.pick(count, &running);
+        let limit = if count == running.len() { 5 * GRACE } else { GRACE / 2 };
         self.stop(&stopped);
         let length = self.dice.below(limit);
         self.pass(length)?;
@@ -106,7 +109,8 @@ impl World {
         self.destroy(&dead);
         self.pass(GRACE - TICK)?;
         ensure!(self.summary.repairs == 0, "pins were moved within the grace period");
-        let (copies, bytes) = (self.peers[0].config.max_copies as usize, self.peers[0].config.max_bytes);
+        let copies = self.peers[0].config.max_copies as usize;
+        let bytes = self.peers[0].config.max_bytes;
         for _ in 0..GRACE {
             self.step(TICK)?;
             let lacking =
@@ -127,7 +131,8 @@ impl World {
             let sound = self.running().into_iter().filter(|peer| !self.peers[*peer].is_draining);
             let sound =
                 Vec::from_iter(sound.filter(|peer| self.peers[*peer].used < self.peers[*peer].capacity));
-            let (one, kind) = (self.pick(1, &sound), self.dice.below(if expendable > 0 { 7 } else { 4 }));
+            let one = self.pick(1, &sound);
+            let kind = self.dice.below(if expendable > 0 { 7 } else { 4 });
             match kind {
                 0 | 1 => self.short_outage()?,
                 2 => self.long_outage(&one, false)?,
@@ -158,7 +163,8 @@ impl World {
     fn long_outage(&mut self, peers: &[usize], is_partition: bool) -> Result<()> {
         if is_partition {
             self.note(|| format!("peers {peers:?} are cut off"));
-            (self.partition, self.summary.faults) = (Some(self.now), self.summary.faults + 1);
+            self.partition = Some(self.now);
+            self.summary.faults += 1;
             peers.iter().for_each(|peer| self.peers[*peer].on_small_side = true);
         } else {
             self.stop(peers);
@@ -185,9 +191,11 @@ impl World {
             .iter()
             .map(|peer| peer.used.saturating_sub((mean * peer.capacity as f64) as u64))
             .sum();
-        let (before, has_regions) = (self.peers[0].pinset.clone(), self.peers[0].region.is_some());
+        let before = self.peers[0].pinset.clone();
+        let has_regions = self.peers[0].region.is_some();
         let used_before = Vec::from_iter(self.peers.iter().map(|peer| peer.used));
-        (self.is_rebalancing, self.summary.rebalances) = (true, 1);
+        self.is_rebalancing = true;
+        self.summary.rebalances = 1;
         if self.dice.chance(50) {
             self.pass(10 * TICK)?;
             self.short_outage()?;
@@ -225,7 +233,8 @@ impl World {
     fn unfinished(&self) -> Option<usize> {
         let running = Vec::from_iter(self.peers.iter().filter(|peer| peer.is_running));
         (0..self.pins.len()).find(|pin| {
-            let (version, (min, max)) = (&running[0].pinset[*pin], self.pins[*pin].factors);
+            let version = &running[0].pinset[*pin];
+            let (min, max) = self.pins[*pin].factors;
             let wanted = if self.pins[*pin].has_shrunk { version.holders.len().clamp(min, max) } else { max };
             let copies = running.iter().filter(|peer| peer.copies.contains(pin)).count();
             let is_held =

@@ -58,7 +58,9 @@ impl World {
     ) -> Result<Self> {
         let count = running + spare;
         let ids = (0..count).map(peer_id).collect::<Result<Vec<_>>>()?;
-        let (regions, max_copies, max_bytes) = (dice.chance(30), 8 << dice.below(6), 8000 << dice.below(8));
+        let regions = dice.chance(30);
+        let max_copies = 8 << dice.below(6);
+        let max_bytes = 8000 << dice.below(8);
         let pin_count = running * pins_each / 2;
         let peers = (0..count).map(|number| {
             let config = PlannerConfig {
@@ -139,7 +141,8 @@ impl World {
     }
 
     pub(super) fn reaches(&self, from: usize, to: usize) -> bool {
-        let (from, to) = (&self.peers[from], &self.peers[to]);
+        let from = &self.peers[from];
+        let to = &self.peers[to];
         from.is_running && to.is_running && from.on_small_side == to.on_small_side
     }
 
@@ -163,7 +166,8 @@ impl World {
     }
 
     fn receive(&mut self, me: usize) {
-        let (peer, is_split) = (&mut self.peers[me], self.partition.is_some());
+        let peer = &mut self.peers[me];
+        let is_split = self.partition.is_some();
         for change in std::mem::take(&mut peer.inbox) {
             if change.arrives > self.now
                 || (is_split && change.side.is_some_and(|side| side != peer.on_small_side))
@@ -183,7 +187,8 @@ impl World {
         for (pin, state) in due {
             let has_source = (0..self.peers.len())
                 .any(|other| self.reaches(me, other) && self.peers[other].copies.contains(&pin));
-            let (peer, size) = (&mut self.peers[me], self.pins[pin].size);
+            let peer = &mut self.peers[me];
+            let size = self.pins[pin].size;
             if !has_source {
                 let attempts = if let CopyState::NotFetched { attempts } = state { attempts + 1 } else { 1 };
                 peer.lacking
@@ -192,7 +197,8 @@ impl World {
                 peer.misfits += u64::from(state != CopyState::NoRoom || peer.misfits == 0);
                 peer.lacking.insert(pin, (CopyState::NoRoom, self.now + 20));
             } else if peer.fetched >= size {
-                (peer.fetched, peer.used) = (peer.fetched - size, peer.used + size);
+                peer.fetched -= size;
+                peer.used += size;
                 peer.lacking.remove(&pin);
                 peer.copies.insert(pin);
                 self.summary.moved += size;

@@ -164,7 +164,8 @@ pub(super) async fn accept(
     mut arriving: mpsc::Receiver<Arrived>,
 ) {
     while let Some(Arrived { from, request, reply }) = arriving.recv().await {
-        let (node, caller) = (node.clone(), world.peers[from].id);
+        let node = node.clone();
+        let caller = world.peers[from].id;
         let mut work = Box::pin(async move { node.answer(caller, &request).await });
         let line = (number, from);
         match futures_util::poll!(work.as_mut()) {

@@ -21,7 +21,8 @@ use cluster_datastore::MemoryStore;
 fn check(store: &MemoryStore, has_snapshots: bool) -> Result<()> {
     let OnDisk { purged, entries, applied, is_installing, .. } = OnDisk::read(&*store.snapshot()?)?;
     for pair in entries.windows(2) {
-        let (one, next) = (pair[0], pair[1]);
+        let one = pair[0];
+        let next = pair[1];
         ensure!(next.index == one.index + 1, "the log has a hole between {one:?} and {next:?}");
         ensure!(next.term >= one.term, "in the log, {next:?} follows {one:?}, but has an older term");
     }

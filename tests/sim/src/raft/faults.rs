@@ -51,9 +51,15 @@ impl Faults {
     pub(super) fn of(chance: &mut Chance) -> Self {
         // Randomly disable each kind of fault, so that some runs test a fault in isolation.
         let mut up_to = |max: u64| if chance.permille(400) { 0 } else { chance.within(1..max + 1) };
-        let (crashes, restarts, pauses, partitions) = (up_to(5), up_to(2), up_to(4), up_to(4));
-        let (failed_writes, clock_jumps, member_changes) = (up_to(3), up_to(3), up_to(5));
-        let (lost, slow) = (up_to(120) as u32, up_to(60) as u32);
+        let crashes = up_to(5);
+        let restarts = up_to(2);
+        let pauses = up_to(4);
+        let partitions = up_to(4);
+        let failed_writes = up_to(3);
+        let clock_jumps = up_to(3);
+        let member_changes = up_to(5);
+        let lost = up_to(120) as u32;
+        let slow = up_to(60) as u32;
         // Never combine lost disks with membership changes. After a peer loses its disk, the remaining majority must
         // remove it from the voters, and another membership change would interfere with that.
         let lost_disks = if member_changes == 0 { chance.within(0..4) } else { 0 };

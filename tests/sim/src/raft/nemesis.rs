@@ -22,7 +22,8 @@ pub(super) async fn rage(world: Arc<World>) {
         let places = places.clone();
         async move {
             let Ok(_place) = places.try_acquire() else { return };
-            let (peer, key) = (target(&world), world.index(world.faults.keys));
+            let peer = target(&world);
+            let key = world.index(world.faults.keys);
             let mut known = vec![None; world.faults.keys];
             client::read(&world, client::SIMULATOR, peer, key, &mut known).await;
         }
@@ -261,7 +262,9 @@ async fn follow_leader(world: Arc<World>) {
             }
             let now = Some((status.state, status.is_ready));
             if now != known[number] {
-                let (term, state, is_ready) = (status.term, status.state, status.is_ready);
+                let term = status.term;
+                let state = status.state;
+                let is_ready = status.is_ready;
                 if state == RaftState::Leader {
                     world.require(world.check_leader(number, term));
                 }

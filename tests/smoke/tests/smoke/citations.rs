@@ -18,7 +18,8 @@ fn top() -> PathBuf {
 fn texts(folder: &Path, found: &mut BTreeMap<PathBuf, String>) {
     for entry in fs::read_dir(top().join(folder)).unwrap() {
         let entry = entry.unwrap();
-        let (path, name) = (folder.join(entry.file_name()), entry.file_name());
+        let path = folder.join(entry.file_name());
+        let name = entry.file_name();
         let name = name.to_string_lossy();
         if entry.file_type().unwrap().is_dir() {
             if name != "target" && name != "node_modules" && !name.starts_with('.') {
@@ -73,7 +74,8 @@ fn every_citation_and_link_has_a_target() {
         .filter(|(path, _)| path.extension().is_some_and(|end| end == "md"))
         .map(|(path, text)| (path.clone(), anchors(text)))
         .collect();
-    let (mut cited, mut wrong) = (0, Vec::new());
+    let mut cited = 0;
+    let mut wrong = Vec::new();
     for (path, text) in &found {
         let folder = path.parent().unwrap();
         let mut links: Vec<(PathBuf, &str)> = Vec::new();

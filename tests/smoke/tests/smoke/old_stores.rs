@@ -48,7 +48,8 @@ async fn upgrade(format: &str, consensus: &'static str) {
     peer.run(&["state", "check"]).unwrap();
 
     // A restore writes the rows anew, in the present form.
-    let (pins, backup) = (peer.run(&["state", "export"]).unwrap(), folder.path().join("backup"));
+    let pins = peer.run(&["state", "export"]).unwrap();
+    let backup = folder.path().join("backup");
     peer.run(&["state", "backup", backup.to_str().unwrap()]).unwrap();
     peer.run(&["state", "restore", "--force", backup.to_str().unwrap()]).unwrap();
     peer.run(&["state", "check"]).unwrap();

@@ -6,7 +6,8 @@ use std::fs;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pins_and_unpins_reach_kubo_across_a_kill() {
-    let (mut one, cid) = (TestPeer::with_mock(&[]).await.unwrap(), made_up_cid(1).unwrap());
+    let mut one = TestPeer::with_mock(&[]).await.unwrap();
+    let cid = made_up_cid(1).unwrap();
     one.ctl(&["pin", "add", "--no-status", "--name", "kept", &cid.to_string()]).unwrap();
     one.peer.kill().unwrap();
     one.start_again().unwrap();

@@ -13,7 +13,8 @@ const PATIENT: [(&str, &str); 2] =
 
 /// Adds a file of several blocks to `peer` alone, and returns its CID and its bytes.
 fn add(peer: &TestPeer, seed: u64) -> (String, Vec<u8>) {
-    let (file, bytes) = (peer.path("file"), random_bytes(seed, 1 << 20));
+    let file = peer.path("file");
+    let bytes = random_bytes(seed, 1 << 20);
     fs::write(&file, &bytes).unwrap();
     (peer.add(&file, &[]).unwrap(), bytes)
 }

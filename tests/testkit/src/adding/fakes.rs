@@ -21,7 +21,6 @@ use cluster_core::{
         rpc::{CallError, Confirmation, Holdings},
         swarm::{ConnectError, KnownPeer, Traffic},
     },
-    tables::Rows,
 };
 use cluster_runtime::TrackerPort;
 use cluster_unixfs::LongCid;
@@ -64,7 +63,8 @@ pub struct Receiver {
 
 impl Receiver {
     async fn take(&self, mut messages: BoxStream<'static, UploadMessage>) -> Result<(), String> {
-        let (behaviour, mut roots) = (*self.behaviour.lock().unwrap(), UploadRoots::default());
+        let behaviour = *self.behaviour.lock().unwrap();
+        let mut roots = UploadRoots::default();
         for taken in 0.. {
             match behaviour {
                 Behaviour::HangsAfter(count) if count == taken => std::future::pending().await,
@@ -126,10 +126,6 @@ impl PeerCalls for Receiver {
     }
 
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
-        unexpected()
-    }
-
-    fn exchange_facts(&self, _: PeerId, _: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
         unexpected()
     }
 

@@ -49,8 +49,8 @@ impl Cluster {
         let contents = (self.files.len()..)
             .take(count)
             .map(|number| random_bytes((number as u64) << 32, 2000 + number * 997 % 4000));
-        let (contents, named) =
-            (Vec::from_iter(contents), Vec::from_iter(named.iter().map(|peer| self.id(*peer))).join(","));
+        let contents = Vec::from_iter(contents);
+        let named = Vec::from_iter(named.iter().map(|peer| self.id(*peer))).join(",");
         let cids =
             upload(&self.members[0], &contents, &format!("replication={factor}&user-allocations={named}"));
         self.files.extend(cids.iter().cloned().zip(contents));

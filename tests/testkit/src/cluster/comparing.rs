@@ -47,7 +47,8 @@ impl<D> Cluster<D> {
     /// # Errors
     /// When a peer does not shut down cleanly, the exports differ, or a store is damaged.
     pub fn stop_and_compare(&mut self) -> Result<usize> {
-        let (mut exports, has_go) = (Vec::new(), !self.of(Program::Go).is_empty());
+        let mut exports = Vec::new();
+        let has_go = !self.of(Program::Go).is_empty();
         for member in &mut self.members {
             member.peer.stop()?;
             let mut lines = export(member)?;

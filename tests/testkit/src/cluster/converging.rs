@@ -23,7 +23,8 @@ impl<D> Cluster<D> {
     ) -> Result<Vec<T>> {
         let began = Instant::now();
         loop {
-            let (mut views, mut errors) = (Vec::new(), String::new());
+            let mut views = Vec::new();
+            let mut errors = String::new();
             for member in self.running() {
                 match look(member).await {
                     Ok(view) => views.push(view),

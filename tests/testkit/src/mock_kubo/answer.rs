@@ -54,7 +54,8 @@ pub(crate) fn perform(call: &Call, state: &mut State) -> Result<Piece, String> {
         }
         Endpoint::PinUpdate => {
             let (from, to) = arg.split_once(' ').ok_or("argument \"to-path\" is required")?;
-            let (from, to) = (cid(from)?, cid(to)?);
+            let from = cid(from)?;
+            let to = cid(to)?;
             if state.pins.get(&from) != Some(PinnedAs::Recursive) {
                 return Err("'from' cid was not recursively pinned already".to_owned());
             }

@@ -15,9 +15,11 @@ const MAX_BLOCK: usize = 8 << 20;
 pub(crate) fn import(form: &[u8], state: &mut State) -> Result<String, String> {
     let mut car = CarReader::new(MAX_BLOCK);
     car.push(file_of(form)?);
-    let (mut count, mut bytes) = (0, 0);
+    let mut count = 0;
+    let mut bytes = 0;
     while let Some(block) = car.next_block().map_err(|error| format!("import failed: {error}"))? {
-        (count, bytes) = (count + 1, bytes + block.data.len());
+        count += 1;
+        bytes += block.data.len();
         state.blocks.insert(&block.cid, &block.data);
     }
     car.finish().map_err(|error| format!("import failed: {error}"))?;

@@ -20,7 +20,10 @@ impl Call {
     /// Parses a request's path and query. Returns `None` if the URI is not a Kubo RPC call.
     pub(crate) fn read(uri: &Uri) -> Option<Self> {
         let path = uri.path().strip_prefix("/api/v0/")?;
-        let (mut arg, mut recursive, mut unpin, mut kind) = (None::<String>, true, true, None);
+        let mut arg = None::<String>;
+        let mut recursive = true;
+        let mut unpin = true;
+        let mut kind = None;
         for pair in uri.query().unwrap_or_default().split('&') {
             let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
             match key {

@@ -42,7 +42,8 @@ impl PeerTemplate {
         more: &[(&str, &str)],
     ) -> Result<TestPeer<D::Running>> {
         let namespace = self.network.namespace(self.made.fetch_add(1, Ordering::Relaxed));
-        let (ipfs, folder) = (daemon.start(namespace.as_ref())?, Arc::new(tempfile::tempdir()?));
+        let ipfs = daemon.start(namespace.as_ref())?;
+        let folder = Arc::new(tempfile::tempdir()?);
         let listeners = namespace.as_ref().map(|namespace| {
             [
                 ("CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS", format!("/ip4/{}/tcp/9094", namespace.control)),

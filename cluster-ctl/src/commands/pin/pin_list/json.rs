@@ -130,7 +130,8 @@ impl Walk {
         object.remove("name");
         let mut change: BulkChange =
             serde_json::from_value(object.into()).map_err(|error| format!("{cid}: {error}"))?;
-        (change.cid, change.options.name) = (cid.into(), name);
+        change.cid = cid.into();
+        change.options.name = name;
         change.options.metadata = match pairs {
             None | Some(Value::Null) => None,
             Some(Value::Object(pairs)) => {

@@ -17,7 +17,8 @@ pub(super) fn entries(input: impl Read + Send + 'static, header: Header) -> Entr
     let mut reader = row::reader(input.chain(&b"\n"[..]), header.separator);
     let above = header.above as u64;
     let rows = iter::from_fn(move || {
-        let (mut row, from) = (StringRecord::new(), reader.position().line());
+        let mut row = StringRecord::new();
+        let from = reader.position().line();
         match reader.read_record(&mut row) {
             Ok(false) => None,
             Ok(true) => {

@@ -61,7 +61,8 @@ fn an_edit_that_keeps_size_and_mtime_is_noticed() {
     let (fixture, _) = Fixture::saved(1);
     assert_eq!(fixture.find(&fixture.open(), 0), Some(link(0)));
     let stamp = || platform::change_stamp(&fixture.file(0).metadata().unwrap());
-    let (before, mtime) = (stamp(), fixture.file(0).metadata().unwrap().modified().unwrap());
+    let before = stamp();
+    let mtime = fixture.file(0).metadata().unwrap().modified().unwrap();
     // Until the kernel's clock has moved on, which `MIN_AGE` ensures outside this test.
     while stamp() == before {
         fs::write(fixture.file(0), [7]).unwrap();

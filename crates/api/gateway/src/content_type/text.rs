@@ -167,7 +167,9 @@ fn is_subtitles(text: &str) -> bool {
 
 /// Returns whether the first rows all have the same number of fields.
 fn is_table(text: &str, separator: char, is_cut: bool) -> bool {
-    let (mut rows, mut fields, mut is_quoted) = (Vec::new(), 0, false);
+    let mut rows = Vec::new();
+    let mut fields = 0;
+    let mut is_quoted = false;
     let whole_lines = if is_cut { text.rsplit_once('\n').map_or("", |(whole, _)| whole) } else { text };
     for line in whole_lines.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         for field in line.split(separator) {

@@ -99,14 +99,16 @@ pub(crate) fn applied(given: EntryAttributes, upload: Upload) -> Upload {
     }
     let mut last = Vec::new();
     let with_folders = upload.map_ok(move |mut piece| {
-        let (mut whole, mut known) = (Vec::new(), 0);
+        let mut whole = Vec::new();
+        let mut known = 0;
         if let Some((path, attributes)) = entry_of(&mut piece) {
             *attributes = EntryAttributes {
                 mode: given.mode.or(attributes.mode),
                 mtime: given.mtime.or(attributes.mtime),
             };
             known = path.iter().zip(&last).take_while(|(new, old)| new == old).count();
-            (whole, last) = (path.to_vec(), [path, b"/"].concat());
+            whole = path.to_vec();
+            last = [path, b"/"].concat();
         }
         let ends = known..whole.len();
         let folder = move |end: usize| {

@@ -29,9 +29,11 @@ pub(super) async fn get(mut request: Request) -> Result<Output, CallError> {
 }
 
 pub(super) async fn stat(mut request: Request) -> Result<Output, CallError> {
-    let (paths, reports) = (request.all("root").await?, request.switch(&["progress", "p"])? != Some(false));
+    let paths = request.all("root").await?;
+    let reports = request.switch(&["progress", "p"])? != Some(false);
     Ok(Output::Lines(produced(|sink| async move {
-        let (mut totals, mut reported) = (DagTotals::default(), Instant::now());
+        let mut totals = DagTotals::default();
+        let mut reported = Instant::now();
         let mut in_any = (paths.len() > 1).then(|| Seen::up_to(MAX_DISTINCT));
         for (at, path) in paths.into_iter().enumerate() {
             let Found { cid: root, inside } = request.find(&path).await?;

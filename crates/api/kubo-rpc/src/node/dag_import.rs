@@ -36,8 +36,8 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
         }
         (given, is_partial) => given.unwrap_or(!is_partial),
     };
-    let (template, wants_stats) =
-        (request.service.local_template(&request.head)?, request.is_on(&["stats"])?);
+    let template = request.service.local_template(&request.head)?;
+    let wants_stats = request.is_on(&["stats"])?;
     let Files { roots, leaves, stats } = store(&request, true, read_files).await?;
     request.go_offline();
     let mut lines = Vec::new();
@@ -63,8 +63,9 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
 }
 
 async fn read_files(mut storing: Storing<'_>) -> Result<Files, CallError> {
-    let (mut roots, mut leaves, mut stats) =
-        (BTreeSet::new(), Seen::up_to(MAX_DISTINCT), ImportStats::default());
+    let mut roots = BTreeSet::new();
+    let mut leaves = Seen::up_to(MAX_DISTINCT);
+    let mut stats = ImportStats::default();
     while storing.next_file().await? {
         let mut car = CarReader::new(MAX_BLOCK);
         while let Some(bytes) = storing.next_bytes().await? {

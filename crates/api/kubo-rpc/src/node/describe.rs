@@ -60,8 +60,10 @@ pub(super) async fn healthy(Request { service, .. }: Request) -> Result<Output, 
 
 pub(super) async fn system(Request { service, node, head, .. }: Request) -> Result<Output, CallError> {
     // A tenant learns nothing about the machine.
-    let (is_operator, folder) = (caller(&head).tenant.is_none(), node.parts.folder.clone());
-    let (own, [arch, os]) = (service.cluster.peers.id().await, platform());
+    let is_operator = caller(&head).tenant.is_none();
+    let folder = node.parts.folder.clone();
+    let own = service.cluster.peers.id().await;
+    let [arch, os] = platform();
     let mut ips = Vec::from_iter(
         own.addresses
             .iter()

@@ -24,7 +24,8 @@ pub(super) async fn cat(mut request: Request) -> Result<Output, CallError> {
     };
     let mut offset = unsigned(&["offset", "o"], "cannot specify negative offset")?.unwrap_or(0);
     let length = unsigned(&["length", "l"], "cannot specify negative length")?.unwrap_or(u64::MAX);
-    let (mut parts, mut total) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut total = 0;
     for path in request.all("ipfs-path").await? {
         if total == length {
             break;
@@ -35,7 +36,8 @@ pub(super) async fn cat(mut request: Request) -> Result<Output, CallError> {
         let start = offset.min(size);
         let taken = (size - start).min(length - total);
         parts.push((cid, start..start + taken));
-        (offset, total) = (offset - start, total + taken);
+        offset -= start;
+        total += taken;
     }
     let blocks = request.blocks;
     let pieces = stream::iter(parts)

@@ -85,7 +85,8 @@ impl IndirectPins {
     }
 
     async fn is_recursive(request: &Request, cid: &LongCid) -> Result<bool, CallError> {
-        let (api, Some(cid)) = (cluster_for(&request.head, &request.service.cluster), shorten(cid)) else {
+        let api = cluster_for(&request.head, &request.service.cluster);
+        let Some(cid) = shorten(cid) else {
             return Ok(false);
         };
         Ok(api

@@ -28,7 +28,8 @@ pub(super) struct Keyring<'a> {
 
 impl<'a> Keyring<'a> {
     pub(super) fn of(request: &'a Request) -> Result<Self, CallError> {
-        let (cluster, by) = (&*request.service.cluster, caller(&request.head));
+        let cluster = &*request.service.cluster;
+        let by = caller(&request.head);
         Ok(Self {
             audit: &**cluster.audit()?,
             names: &**cluster.names()?,

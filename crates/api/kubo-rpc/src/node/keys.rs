@@ -104,7 +104,8 @@ pub(super) async fn import(request: Request) -> Result<Output, CallError> {
 }
 
 pub(super) async fn list(request: Request) -> Result<Output, CallError> {
-    let (keys, base) = (Keyring::of(&request)?, KeyBase::of(&request)?);
+    let keys = Keyring::of(&request)?;
+    let base = KeyBase::of(&request)?;
     keys.check(&[Scopes::READ], "list keys")?;
     // Programs count on `self`. Where it cannot be made, as on a follower, the other keys are still listed.
     if keys.check(&[Scopes::PIN, Scopes::UNPIN], "make a name").is_ok() && keys.find(SELF).await?.is_none() {
@@ -119,11 +120,14 @@ pub(super) async fn list(request: Request) -> Result<Output, CallError> {
 }
 
 pub(super) async fn rename(request: Request) -> Result<Output, CallError> {
-    let ((keys, base), mut names) = (to_change(&request)?, request.arguments.plain().into_iter());
+    let (keys, base) = to_change(&request)?;
+    let mut names = request.arguments.plain().into_iter();
     let was = other_than_self(names.next(), "rename")?;
     let now =
         other_than_self(Some(names.next().ok_or(ProxyError::Missing { name: "newName" })?), "overwrite")?;
-    let (report, new, mut overwrite) = (keys.existing(&was).await?, keys.name(&now)?, false);
+    let report = keys.existing(&was).await?;
+    let new = keys.name(&now)?;
+    let mut overwrite = false;
     if was != now {
         if new.label.as_str() != now || new.label == report.name.label {
             return Err(CallError::invalid("new name", &now));
@@ -143,7 +147,8 @@ pub(super) async fn rename(request: Request) -> Result<Output, CallError> {
 }
 
 pub(super) async fn remove(request: Request) -> Result<Output, CallError> {
-    let ((keys, base), mut removed) = (to_change(&request)?, Vec::new());
+    let (keys, base) = to_change(&request)?;
+    let mut removed = Vec::new();
     for name in request.all("name").await? {
         let name = other_than_self(Some(name), "remove")?;
         removed.push(base.describe(keys.existing(&name).await?));

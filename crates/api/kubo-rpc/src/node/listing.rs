@@ -44,9 +44,11 @@ pub(super) async fn list(mut request: Request) -> Result<Output, CallError> {
             Ok(())
         })));
     }
-    let (mut objects, mut bytes) = (Vec::new(), 0);
+    let mut objects = Vec::new();
+    let mut bytes = 0;
     for path in paths {
-        let (mut entries, mut links) = (Entries::at(&path, reads_entries, &mut request).await?, Vec::new());
+        let mut entries = Entries::at(&path, reads_entries, &mut request).await?;
+        let mut links = Vec::new();
         while let Some(entry) = entries.next(&mut request).await? {
             let entry = describe(entry, reads_entries, &mut request).await?;
             bytes += ENTRY_BYTES + entry.name.len() + entry.target.len();

@@ -29,15 +29,18 @@ use std::{sync::Arc, time::Duration};
 
 pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
     check_options(&request)?;
-    let (text, keys) = (request.first("ipfs-path").await?, Keyring::of(&request)?);
-    let (is_operator, own_id) = (keys.by.tenant.is_none(), request.node.parts.key.public().to_peer_id());
+    let text = request.first("ipfs-path").await?;
+    let keys = Keyring::of(&request)?;
+    let is_operator = keys.by.tenant.is_none();
+    let own_id = request.node.parts.key.public().to_peer_id();
     let given = request.arguments.text(&["key", "k"]).unwrap_or(SELF);
     let means_node = is_operator && (given == SELF || IpnsName::key(given) == Some(own_id));
     // After `ipfs adopt --peer-id`, the node's key is that of a name.
     let needs_alias = means_node && keys.all().await?.iter().all(|report| report.name.key != Some(own_id));
     let known = key_meant(&keys, if needs_alias { SELF } else { given }).await?;
     let name = keys.name(&known.0)?;
-    let (edit, by) = (edit_in(&request, &keys, known.1.as_ref())?, keys.by);
+    let edit = edit_in(&request, &keys, known.1.as_ref())?;
+    let by = keys.by;
     let cid = match ContentPath::parse(&text)? {
         // A version is content, and would not follow the other name.
         ContentPath { root: Root::Name(_), .. } => {
@@ -49,7 +52,8 @@ pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
         },
     };
     // The version waits for its copies, which is in vain if nobody has the content.
-    let (pin, service) = (Pin::new(as_root(&cid)?), request.service.clone());
+    let pin = Pin::new(as_root(&cid)?);
+    let service = request.service.clone();
     pin_wait::read(&mut request, &pin, pin_wait::READ_FIRST).await?;
     let published = service.cluster.names()?.publish(name, NewContent::Cid(pin.cid), edit, by);
     let report = pin_wait::unless_missing(&mut request, &pin, published).await??;
@@ -62,7 +66,8 @@ pub(super) async fn publish(mut request: Request) -> Result<Output, CallError> {
 
 /// Makes `/ipns/<the node's ID>` lead to `address`. `self` cannot have the node's key: all peers share it, and its address is given out.
 async fn point_node_at(request: &Request, address: &str) -> Result<(), CallError> {
-    let (key, names) = (&*request.node.parts.key, &request.node.offline.names);
+    let key = &*request.node.parts.key;
+    let names = &request.node.offline.names;
     let id = key.public().to_peer_id();
     if names.record(id).await.is_ok_and(|record| record.value() == address) {
         return Ok(());

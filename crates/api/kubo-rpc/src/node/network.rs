@@ -56,7 +56,9 @@ pub(super) async fn id(Request { service, node, arguments, .. }: Request) -> Res
 pub(super) fn peers(request: &Request) -> Result<Output, CallError> {
     let is_verbose = request.is_on(&["verbose", "v"])?;
     let wants = |name| request.is_on(&[name]).map(|is_on| is_on || is_verbose);
-    let (latency, direction, identify) = (wants("latency")?, wants("direction")?, wants("identify")?);
+    let latency = wants("latency")?;
+    let direction = wants("direction")?;
+    let identify = wants("identify")?;
     let connections = request.node.parts.swarm.iter().flat_map(|swarm| swarm.connections());
     let mut peers = Vec::from_iter(connections.map(|(id, known)| Connection {
         addr: known.remote.to_string(),
@@ -85,7 +87,8 @@ fn identity_of(id: PeerId, PublicConnection { addresses, introduction, .. }: &Pu
 }
 
 pub(super) async fn connect(request: Request) -> Result<Output, CallError> {
-    let (swarm, mut peers) = (request.node.swarm()?, BTreeMap::<_, Vec<_>>::new());
+    let swarm = request.node.swarm()?;
+    let mut peers = BTreeMap::<_, Vec<_>>::new();
     for text in request.all("address").await? {
         let mut address: Multiaddr = text.parse().map_err(|_| CallError::invalid("multiaddress", &text))?;
         let Some(Protocol::P2p(id)) = address.pop() else {

@@ -30,7 +30,8 @@ impl Request {
 
     /// Returns the `format` that go-ipfs 0.12 implies in `block/put`. Later commands always send `cid-codec`.
     pub(super) fn old_block_format(&self) -> Option<&'static str> {
-        let (hash, length) = (self.arguments.text(&["mhtype"])?, self.arguments.text(&["mhlen"])?);
+        let hash = self.arguments.text(&["mhtype"])?;
+        let length = self.arguments.text(&["mhlen"])?;
         let format = if matches!((hash, length), ("sha2-256", "-1" | "32")) { "v0" } else { "protobuf" };
         (self.is_from_command_line() && !self.arguments.has("cid-codec")).then_some(format)
     }

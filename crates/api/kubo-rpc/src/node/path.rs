@@ -39,7 +39,8 @@ impl ContentPath {
     pub(crate) fn parse(text: &str) -> Result<Self, CallError> {
         const SHORT: &str = "path does not have enough components";
         let invalid = |why| CallError::Path { path: text.to_owned(), why };
-        let (whole, mut parts) = (with_namespace(text), Vec::new());
+        let whole = with_namespace(text);
+        let mut parts = Vec::new();
         for part in whole.split('/') {
             match part {
                 "" | "." => {}

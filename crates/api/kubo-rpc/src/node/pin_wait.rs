@@ -124,7 +124,8 @@ pub(super) async fn unless_missing<T>(
 
 /// Fails if the first `limit` bytes of the content of `pin` cannot be had.
 pub(super) async fn read(request: &mut Request, pin: &Pin, limit: usize) -> Result<(), CallError> {
-    let (root, mut bytes) = (lengthen(&pin.cid), 0);
+    let root = lengthen(&pin.cid);
+    let mut bytes = 0;
     let mut walk = DagWalk::new(root);
     request.ignore_denylists();
     request.blocks.begin(root, Vec::new(), DagScope::Block);
@@ -140,7 +141,9 @@ pub(super) async fn read(request: &mut Request, pin: &Pin, limit: usize) -> Resu
 }
 
 async fn until_pinned(statuses: &dyn StatusApi, pin: &Pin, has_limit: bool) -> Result<(), ProxyError> {
-    let (began, mut worked, mut scope) = (Instant::now(), Instant::now(), Scope::Local);
+    let began = Instant::now();
+    let mut worked = Instant::now();
+    let mut scope = Scope::Local;
     loop {
         let peers = statuses.status(pin.key(), scope).await?.peers;
         let any = |status| peers.iter().any(|peer| peer.status == status);

@@ -87,12 +87,15 @@ fn hash(request: &Request, option: &str) -> Result<HashFunction, CallError> {
 
 /// Stores the blocks, and pins them if asked. Returns their CIDs and sizes.
 async fn put(request: &Request, recipe: Recipe) -> Result<Vec<(LongCid, usize)>, CallError> {
-    let (template, is_pinned) = (request.service.local_template(&request.head)?, request.is_on(&["pin"])?);
+    let template = request.service.local_template(&request.head)?;
+    let is_pinned = request.is_on(&["pin"])?;
     let max_file = if recipe.input.is_some() { MAX_ENCODED } else { MAX_BLOCK };
     let (stored, roots) = store(request, is_pinned, |mut storing| async move {
-        let (mut stored, mut roots) = (Vec::new(), Vec::new());
+        let mut stored = Vec::new();
+        let mut roots = Vec::new();
         while storing.next_file().await? {
-            let (mut file, mut turn) = (Vec::new(), None);
+            let mut file = Vec::new();
+            let mut turn = None;
             while let Some(bytes) = storing.next_bytes().await? {
                 file.extend_from_slice(&bytes);
                 CallError::check_limit(file.len(), max_file, "bytes in a file")?;

@@ -69,7 +69,8 @@ impl Refs {
             .read_ahead(&root, if self.max_depth.is_none() { DagScope::All } else { DagScope::Block });
         self.open(&root, 0, &mut waiting).await?;
         while let Some(Edge { source, entry: FolderEntry { name, link }, depth, .. }) = waiting.pop() {
-            let (mut is_listed, mut is_opened) = (true, true);
+            let mut is_listed = true;
+            let mut is_opened = true;
             if let Some(seen) = &mut self.seen {
                 is_listed = is_new(seen, &link.cid)?;
                 // From nearer to the root, more of what is below a block is within reach.

@@ -63,8 +63,10 @@ impl Request {
     ) -> Result<Self, ProxyError> {
         let arguments = Arguments::after(command.split('/').count(), &head.uri);
         arguments.check_switches(OFFLINE)?;
-        let (content, is_offline) = (node.online.clone(), arguments.switch(OFFLINE) == Some(true));
-        let (base, blocks) = (CidBase::of(&arguments)?, Blocks::new(content.clone(), false));
+        let content = node.online.clone();
+        let is_offline = arguments.switch(OFFLINE) == Some(true);
+        let base = CidBase::of(&arguments)?;
+        let blocks = Blocks::new(content.clone(), false);
         let mut request =
             Self { service, node, head, arguments, base, content, blocks, body: body.into(), is_offline };
         if is_offline {
@@ -75,7 +77,8 @@ impl Request {
 
     /// From now on, nobody outside of the cluster is asked, and no cached block passes for a stored one.
     pub(super) fn go_offline(&mut self) {
-        (self.content, self.is_offline) = (self.node.offline.clone(), true);
+        self.content = self.node.offline.clone();
+        self.is_offline = true;
         self.blocks = Blocks::new(self.content.clone(), false).uncached();
     }
 

@@ -37,7 +37,8 @@ pub(super) async fn find_providers(request: Request) -> Result<Output, CallError
 }
 
 pub(super) async fn provide(request: Request) -> Result<Output, CallError> {
-    let (swarm, is_recursive) = (request.node.swarm()?, request.is_on(&["recursive", "r"])?);
+    let swarm = request.node.swarm()?;
+    let is_recursive = request.is_on(&["recursive", "r"])?;
     for text in request.all("key").await? {
         let mut walk = DagWalk::new(cid_in(&text)?);
         while let Some(cid) = walk.next_new()? {

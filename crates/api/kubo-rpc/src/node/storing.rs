@@ -61,8 +61,8 @@ where
         cluster_for(head, &service.cluster).optional.own_claims.as_deref().map(|claims| claims.reserve());
     let (node, mut messages) = mpsc::channel(BLOCKS_AHEAD);
     let stored = async {
-        let (local, messages) =
-            (&request.content.local, stream::poll_fn(move |context| messages.poll_recv(context)).boxed());
+        let local = &request.content.local;
+        let messages = stream::poll_fn(move |context| messages.poll_recv(context)).boxed();
         let upload = if may_be_pinned { local.upload(messages) } else { local.upload_unpinned(messages) };
         match upload.await {
             Ok(()) | Err(IpfsError::NoBlocks) => Ok(()),

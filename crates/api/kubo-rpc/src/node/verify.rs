@@ -16,7 +16,8 @@ use futures_util::TryStreamExt;
 const MAX_BAD_BLOCKS: usize = 1000;
 
 pub(super) fn verify(request: Request) -> Result<Output, CallError> {
-    let (is_verbose, is_quiet) = (request.is_on(&["verbose"])?, request.is_on(&["quiet", "q"])?);
+    let is_verbose = request.is_on(&["verbose"])?;
+    let is_quiet = request.is_on(&["quiet", "q"])?;
     if is_verbose && is_quiet {
         return Err(CallError::Usage("the --verbose and --quiet options can not be used at the same time"));
     }
@@ -37,7 +38,8 @@ pub(super) fn verify(request: Request) -> Result<Output, CallError> {
                     bad.extend(bad_blocks(lengthen(cid), &request).await?);
                     bad.truncate(MAX_BAD_BLOCKS);
                 }
-                let (ok, bad_nodes) = (bad.is_empty(), if is_quiet { Vec::new() } else { bad });
+                let ok = bad.is_empty();
+                let bad_nodes = if is_quiet { Vec::new() } else { bad };
                 if is_verbose || !ok {
                     sink.send(line(&VerifiedPin { cid: request.base.write(&pin.cid).into(), ok, bad_nodes }))
                         .await;
@@ -63,7 +65,8 @@ async fn held_here(pin: &Pin, Request { service, .. }: &Request) -> Result<Optio
 }
 
 async fn bad_blocks(root: LongCid, request: &Request) -> Result<Vec<BadBlock>, CallError> {
-    let (mut walk, mut bad) = (DagWalk::new(root), Vec::new());
+    let mut walk = DagWalk::new(root);
+    let mut bad = Vec::new();
     while bad.len() < MAX_BAD_BLOCKS
         && let Some(cid) = walk.next_or_again()
     {

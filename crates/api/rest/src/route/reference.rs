@@ -21,9 +21,10 @@ fn scope(route: &Route) -> String {
 
 fn row(route: &Route) -> String {
     let Route { endpoint, summary, details, .. } = route;
-    let (method, path) = (&endpoint.method, endpoint.path.replace("{*", "{").replace("{hash}", "{cid}"));
-    let (scope, in_query) =
-        (scope(route), route.parameters.iter().filter(|(parameter, _)| parameter.place == "query"));
+    let method = &endpoint.method;
+    let path = endpoint.path.replace("{*", "{").replace("{hash}", "{cid}");
+    let scope = scope(route);
+    let in_query = route.parameters.iter().filter(|(parameter, _)| parameter.place == "query");
     let mut parameters = Vec::from_iter(
         in_query
             .map(|(parameter, group)| group.map_or_else(|| format!("`{}`", parameter.name), str::to_owned)),

@@ -106,7 +106,8 @@ impl Writer {
                 thread::sleep(WAIT);
             }
             let mut waiting = self.shared.waiting.lock();
-            let (lines, lost) = (mem::take(&mut waiting.lines), mem::take(&mut waiting.lost));
+            let lines = mem::take(&mut waiting.lines);
+            let lost = mem::take(&mut waiting.lost);
             drop(waiting);
             self.write(&lines, lost);
             if ended {
@@ -160,7 +161,8 @@ mod tests {
     #[test]
     fn lines_are_appended_and_the_file_is_reopened_after_a_rename() {
         let folder = tempfile::tempdir().unwrap();
-        let (path, moved) = (folder.path().join("log"), folder.path().join("log.1"));
+        let path = folder.path().join("log");
+        let moved = folder.path().join("log.1");
         fs::write(&path, "before\n").unwrap();
         let log = AccessLogFile::open(ApiName::Rest, path.clone()).unwrap();
         log.push("one");

@@ -108,7 +108,8 @@ pub(super) fn is_listed(rules: &[String], origin: &str) -> bool {
 
 /// Compares an origin with a rule, ignoring case. One `*` in the rule stands for any text.
 fn matches(rule: &str, origin: &str) -> bool {
-    let (rule, origin) = (rule.to_ascii_lowercase(), origin.to_ascii_lowercase());
+    let rule = rule.to_ascii_lowercase();
+    let origin = origin.to_ascii_lowercase();
     match rule.split_once('*') {
         None => rule == origin,
         Some((start, end)) => {

@@ -161,7 +161,8 @@ mod tests {
 
     #[test]
     fn forged_tokens_are_refused() {
-        let (head, ann) = (r#"{"alg":"HS256"}"#, r#"{"iss":"ann"}"#);
+        let head = r#"{"alg":"HS256"}"#;
+        let ann = r#"{"iss":"ann"}"#;
         let with = |password: &[u8], head: &str, claims: &str| {
             verify(&users(), &made(head, claims, &Key::new(HMAC_SHA256, password)), NOW)
         };

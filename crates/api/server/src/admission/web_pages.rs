@@ -85,7 +85,8 @@ impl WebPages {
 
     /// Checks a request. Those of programs always pass.
     pub fn check(&self, head: &Parts, effect: Effect) -> Result<(), Unlisted> {
-        let (site, origin) = (header(head, SEC_FETCH_SITE), header(head, ORIGIN));
+        let site = header(head, SEC_FETCH_SITE);
+        let origin = header(head, ORIGIN);
         let is_program = site.is_none() && origin.is_none() && !has_habits_of_browser(head);
         if is_program || (head.method == Method::POST && is_desktop_app(&head.headers)) {
             return Ok(());

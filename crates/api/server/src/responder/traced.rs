@@ -26,7 +26,8 @@ impl Traced {
         let context = caller.with_span(tracer.build_with_context(span, &caller));
         let span = context.span();
         if span.is_recording() {
-            let (method, path) = (head.method.as_str(), head.uri.path());
+            let method = head.method.as_str();
+            let path = head.uri.path();
             // Use only the first path segment in the span name: full paths contain CIDs, which would make every name
             // unique.
             let word = path.split('/').nth(1).unwrap_or_default();

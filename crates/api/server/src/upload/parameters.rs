@@ -35,7 +35,8 @@ fn take_value(text: &[u8]) -> (Vec<u8>, &[u8]) {
         let end = text.iter().position(|byte| *byte == b';').unwrap_or(text.len());
         return (text[..end].trim_ascii_end().to_vec(), &text[end..]);
     };
-    let (mut value, mut at) = (Vec::new(), 0);
+    let mut value = Vec::new();
+    let mut at = 0;
     while let Some(byte) = quoted.get(at) {
         match (byte, quoted.get(at + 1)) {
             (b'"', _) => return (value, &quoted[at + 1..]),
@@ -54,7 +55,9 @@ fn take_value(text: &[u8]) -> (Vec<u8>, &[u8]) {
 /// Decodes an extended value such as `utf-8'en'a%20b.txt`.
 fn decode_extended(value: &[u8]) -> Option<Vec<u8>> {
     let mut parts = value.splitn(3, |byte| *byte == b'\'');
-    let (charset, _, text) = (parts.next()?, parts.next()?, parts.next()?);
+    let charset = parts.next()?;
+    let _language = parts.next()?;
+    let text = parts.next()?;
     let is_known = [&b"utf-8"[..], b"us-ascii"].iter().any(|known| known.eq_ignore_ascii_case(charset));
     is_known.then(|| percent_decode(text).collect())
 }

@@ -100,8 +100,8 @@ impl AddQuery {
         let no_pin = switch("no-pin")?.unwrap_or(false) || switch("pin")? == Some(false);
         let is_local = switch("local")?.unwrap_or(false);
         let progress = switch("progress")?.unwrap_or(false);
-        let (only_hash, folder_sharding) =
-            (switch("only-hash")?.unwrap_or(false), ShardingChoices::default());
+        let only_hash = switch("only-hash")?.unwrap_or(false);
+        let folder_sharding = ShardingChoices::default();
         Ok(Self {
             request: AddRequest {
                 import,

@@ -46,7 +46,8 @@ mod tests {
 
     #[test]
     fn an_upload_is_paused_only_while_it_is_slow() {
-        let (mut trickle, wait) = (Trickle::default(), Duration::from_millis(100));
+        let mut trickle = Trickle::default();
+        let wait = Duration::from_millis(100);
         for _ in 1..SLOW_WAITS {
             assert_eq!(trickle.on_read(1000, wait), None);
         }

@@ -109,7 +109,8 @@ pub(crate) fn parse(text: &str) -> Answer {
     if values(&headers, "transfer-encoding") != ["chunked"] {
         return Answer { status, headers, body: rest.to_owned(), trailers: Vec::new() };
     }
-    let (mut rest, mut body) = (rest, String::new());
+    let mut rest = rest;
+    let mut body = String::new();
     loop {
         let (size, after) = rest.split_once("\r\n").expect("a whole chunk");
         let size = usize::from_str_radix(size, 16).unwrap();

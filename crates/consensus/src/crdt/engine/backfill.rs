@@ -37,7 +37,8 @@ impl Backfill {
         let is_needed = config.keeps_history
             && Counters::read(view, Counter::AbsentBlocks)? > 0
             && !Floor::read(view)?.exists();
-        (self.next, self.pass) = (is_needed.then_some(at), None);
+        self.next = is_needed.then_some(at);
+        self.pass = None;
         Ok(())
     }
 

@@ -81,8 +81,10 @@ impl MissingBlocksScan {
             return Ok(Vec::from_iter(self.end_pass(now)));
         }
         let pass = self.pass.get_or_insert_with(|| Cursor::all(Tree::Merged));
-        let (mut lost, mut holes) = (Vec::new(), Vec::new());
-        let (mut blocks, mut bytes) = (0, 0);
+        let mut lost = Vec::new();
+        let mut holes = Vec::new();
+        let mut blocks = 0;
+        let mut bytes = 0;
         while blocks < TURN_BLOCKS && bytes < TURN_BYTES && !pass.is_done() {
             for (key, row) in pass.next_page_of(view, PAGE)? {
                 blocks += 1;

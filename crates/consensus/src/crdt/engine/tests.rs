@@ -80,7 +80,9 @@ fn heads_of(author: PeerId, heads: Vec<BlockId>) -> EngineInput {
 #[test]
 fn only_unknown_heads_are_requested_and_from_their_author_first() {
     let mut view = View::default();
-    let [(a, _), (b, _), (c, _)] = [block(1), block(2), block(3)];
+    let (a, _) = block(1);
+    let (b, _) = block(2);
+    let (c, _) = block(3);
     view.put(Tree::Merged, a.0, Vec::new());
     let mut engine = engine(EngineConfig::default(), &view);
     view.miss(&b);
@@ -203,7 +205,8 @@ fn large_blocks_go_to_the_writer_a_mebibyte_at_a_time() {
 fn only_the_last_of_several_deltas_is_announced() {
     let view = View::default();
     let mut engine = engine(EngineConfig::default(), &view);
-    let [(a, _), (b, _)] = [block(1), block(2)];
+    let (a, _) = block(1);
+    let (b, _) = block(2);
     let done = vec![CrdtOutput::Announce(a), CrdtOutput::Announce(b)];
     let outputs = engine.handle(EngineInput::Committed(done), at(1), &view).unwrap();
     assert_eq!(outputs, [EngineOutput::Announce(vec![b])]);
@@ -229,7 +232,8 @@ fn of_many_writes_in_a_short_while_the_first_and_the_last_are_announced() {
 #[test]
 fn heads_are_announced_again_unless_heard_in_the_window() {
     let mut view = View::default();
-    let [(a, _), (b, _)] = [block(1), block(2)];
+    let (a, _) = block(1);
+    let (b, _) = block(2);
     view.put(Tree::Heads, a.0, encode_height(1));
     view.put(Tree::Heads, b.0, encode_height(2));
     view.put(Tree::Merged, a.0, Vec::new());
@@ -402,7 +406,8 @@ fn a_chain_is_requested_block_by_block_without_waiting_for_commits() {
 fn heads_that_nobody_serves_delay_only_their_author_and_are_dropped_in_the_end() {
     let view = View::default();
     let mut engine = engine(EngineConfig::default(), &view);
-    let [liar, honest] = [PeerId::random(), PeerId::random()];
+    let liar = PeerId::random();
+    let honest = PeerId::random();
     let lies: Vec<BlockId> = (1000..2000).map(|n| block(n).0).collect();
     let requested = fetches(&engine.handle(heads_of(liar, lies), at(1), &view).unwrap());
     assert_eq!(requested.len(), 8);

@@ -193,7 +193,8 @@ fn compare(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Compared, StoreError
 }
 
 fn list(rows: &mut Rows<'_>, ranges: &[Range]) -> Result<Listed, StoreError> {
-    let (mut listed, mut bytes) = (Listed::default(), 0);
+    let mut listed = Listed::default();
+    let mut bytes = 0;
     for range in ranges.iter().take(MAX_RANGES) {
         let mut cursor = rows.cursor(range);
         while !cursor.is_done() {

@@ -51,7 +51,8 @@ impl LostHistory {
         let Some(patience) = &mut self.patience else { return false };
         // A writer without a history may yet be restored, and one that is catching up may yet get the head.
         if theirs.heads.is_empty() || theirs.is_unfinished || !theirs.cut.open_walks.is_empty() {
-            (self.suspect, self.differs_since) = (None, None);
+            self.suspect = None;
+            self.differs_since = None;
             return false;
         }
         let mut unknown =
@@ -65,7 +66,8 @@ impl LostHistory {
         let since = self.suspect.map(|(_, since)| since).or(self.differs_since);
         let is_lost = since.is_some_and(|since| now.since(since) >= *patience);
         if is_lost {
-            (self.suspect, self.differs_since) = (None, None);
+            self.suspect = None;
+            self.differs_since = None;
             // Writers that stay apart must not have this peer start over again and again.
             *patience = patience.saturating_mul(2);
         }

@@ -287,7 +287,9 @@ impl Reconciler {
                 max_priority: cut.max_priority,
                 total: rows.saturating_add(blocks),
             });
-            (self.begun, self.session, self.asked.1) = (self.staged, Some(Session::new(poll.peer, now)), 0);
+            self.begun = self.staged;
+            self.session = Some(Session::new(poll.peer, now));
+            self.asked.1 = 0;
             self.stuck.clear();
         }
         Ok(())
@@ -342,7 +344,8 @@ impl Reconciler {
 
     fn end(&mut self, input: HistoryInput) {
         self.stage(input);
-        (self.session, self.ended) = (None, self.staged);
+        self.session = None;
+        self.ended = self.staged;
     }
 
     /// Returns what to do now.
@@ -377,7 +380,8 @@ impl Reconciler {
             match step {
                 Step::Ask(question) => {
                     self.asked = (self.asked.0 + 1, self.asked.0 + 1);
-                    let (peer, question) = (session.source, Box::new(question));
+                    let peer = session.source;
+                    let question = Box::new(question);
                     self.outputs.push(EngineOutput::Ask { peer, number: self.asked.0, question });
                 }
                 Step::Stage(input) => self.stage(input),
@@ -399,7 +403,8 @@ impl Reconciler {
             for id in &self.stuck {
                 blocks.push(state.block(&id.0)?);
             }
-            (partner.due, self.asked.0) = (None, self.asked.0 + 1);
+            partner.due = None;
+            self.asked.0 += 1;
             let question = Box::new(state.question(blocks.clone(), false));
             self.outputs.push(EngineOutput::Ask { peer: *peer, number: self.asked.0, question });
             self.polls.insert(self.asked.0, Poll { peer: *peer, blocks, heads });

@@ -59,7 +59,8 @@ impl Rows<'_> {
 
     /// Returns the digests of the parts of the range `prefix`; `None` if that takes too many reads.
     pub(super) fn parts(&mut self, prefix: &[u8]) -> Result<Option<Parts>, StoreError> {
-        let (mut parts, limit) = (Parts::new(), self.read + MAX_READ);
+        let mut parts = Parts::new();
+        let limit = self.read + MAX_READ;
         let mut add = |key: &[u8], digest: RangeDigest| {
             if let Some(name) = key.get(prefix.len()).filter(|_| digest.count > 0) {
                 parts.entry(*name).or_default().add(digest);

@@ -116,7 +116,8 @@ impl Session {
             }
             if is_part_done {
                 let Ok(next) = Part::try_from(self.part as i32 + 1) else { return Ok(self.finish()) };
-                (self.part, self.to_compare) = (next, vec![Vec::new()]);
+                self.part = next;
+                self.to_compare = vec![Vec::new()];
             }
             let mut rows = Rows { view, part: self.part, cut: None, read: 0 };
             // New elements come before removals, so that a pin that was made anew never seems to be gone.
@@ -154,7 +155,8 @@ impl Session {
     }
 
     fn next_comparison(&mut self, rows: &mut Rows<'_>) -> Result<Option<Asked>, StoreError> {
-        let (mut own, mut ranges) = (Vec::new(), Vec::new());
+        let mut own = Vec::new();
+        let mut ranges = Vec::new();
         while ranges.len() < MAX_RANGES
             && rows.read <= MAX_READ
             && let Some(prefix) = self.to_compare.pop()
@@ -237,7 +239,8 @@ impl Session {
         let first = self.to_compare.len();
         for name in 0..=u8::MAX {
             let of = |parts: &Parts| parts.get(&name).copied().unwrap_or_default();
-            let (ours, theirs) = (ours.map(of), (!theirs.is_too_large).then(|| of(&parts)));
+            let ours = ours.map(of);
+            let theirs = (!theirs.is_too_large).then(|| of(&parts));
             let range = || Range { prefix: [prefix, &[name]].concat(), ..Range::default() };
             match (ours, theirs) {
                 (Some(ours), Some(theirs)) if ours == theirs => {

@@ -117,7 +117,8 @@ impl CrdtBackend {
     fn drop_walks(&mut self, staged: &mut Staged) {
         staged.put(Tree::Meta, RECONCILED_KEY.to_vec(), Vec::new());
         let walks = Vec::from_iter(std::mem::take(&mut self.walks).into_keys());
-        (self.walk_stalled, self.open_removals) = (false, false);
+        self.walk_stalled = false;
+        self.open_removals = false;
         walks.iter().for_each(|walk| staged.delete(Tree::Frontier, WalkRow::key(*walk)));
         if !walks.is_empty() {
             self.set_cleanup(staged, Some(Cleanup::dropping(walks)));

@@ -62,7 +62,9 @@ impl Proposer {
 }
 
 async fn run(raft: Raft<TypeConfig, RaftStateMachine>, mut queue: mpsc::Receiver<(ProposalBytes, Reply)>) {
-    let (mut group, mut under_way, mut crowd) = (Vec::new(), FuturesUnordered::new(), Crowd::default());
+    let mut group = Vec::new();
+    let mut under_way = FuturesUnordered::new();
+    let mut crowd = Crowd::default();
     loop {
         let due = crowd.wait_until(group.len(), Instant::now());
         if due.is_none() && !group.is_empty() {
@@ -137,7 +139,8 @@ mod tests {
 
     #[test]
     fn a_few_clients_never_wait() {
-        let (mut crowd, now) = (Crowd::default(), Instant::now());
+        let mut crowd = Crowd::default();
+        let now = Instant::now();
         for _ in 1..MIN_CONCURRENT {
             assert_eq!(crowd.wait_until(1, now), None);
             crowd.on_sent(1, now);
@@ -147,7 +150,8 @@ mod tests {
 
     #[test]
     fn a_group_waits_until_all_clients_are_in_it_but_not_for_long() {
-        let (mut crowd, now) = (Crowd::default(), Instant::now());
+        let mut crowd = Crowd::default();
+        let now = Instant::now();
         crowd.on_sent(10, now);
         assert_eq!(
             [now, now + RESULTS_WAIT].map(|now| crowd.wait_until(6, now)),
@@ -165,7 +169,8 @@ mod tests {
 
     #[test]
     fn a_large_group_does_not_wait() {
-        let (mut crowd, now) = (Crowd::default(), Instant::now());
+        let mut crowd = Crowd::default();
+        let now = Instant::now();
         crowd.on_sent(1000, now);
         assert_eq!(
             [LARGE_GROUP - 1, LARGE_GROUP].map(|size| crowd.wait_until(size, now)),

@@ -36,7 +36,8 @@ impl Running {
             stopping: stopping.clone(),
         };
         let machine = RaftStateMachine::open(parts).await?;
-        let (spool, progress) = (machine.spool(), machine.progress());
+        let spool = machine.spool();
+        let progress = machine.progress();
         let local = node.config.local;
         let network = Network { caller: node.caller.clone(), log: log.clone() };
         let raft = Raft::new(NodeId::from(local), node.settings.clone(), network, log, machine).await;

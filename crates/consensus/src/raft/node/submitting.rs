@@ -114,7 +114,8 @@ impl RaftNode {
             };
             self.attempt(&instance, leader, ProposalBytes(tables_entry(&change).into()), until).await;
             if self.read_barrier(self.barrier_wait()).await.is_ok() {
-                let (store, change) = (self.store.clone(), change.clone());
+                let store = self.store.clone();
+                let change = change.clone();
                 let is_stored =
                     cluster_runtime::blocking(move || change.is_stored(&*store.snapshot()?)).await;
                 if matches!(is_stored, Ok(Ok(true))) {

@@ -43,13 +43,17 @@ fn pin(random: &mut ChaCha8Rng) -> Pin {
 fn claim_change(random: &mut ChaCha8Rng) -> ClaimChange {
     use cluster_core::claims::{Action, Admission, Claim, Source};
     let mut claim = Box::new(Claim::new("ann@@00000000000000a7".parse().unwrap(), pin(random)));
-    let (key, owner, request) = (claim.pin.key(), claim.owner.clone(), Some(random.random()));
-    let (mut rules, mut admission) =
-        (Rules::V1, Admission::Check(Quota { max_bytes: Some(random.random()), max_pins: None }));
+    let key = claim.pin.key();
+    let owner = claim.owner.clone();
+    let request = Some(random.random());
+    let mut rules = Rules::V1;
+    let mut admission = Admission::Check(Quota { max_bytes: Some(random.random()), max_pins: None });
     if random.random() {
-        (rules, admission) = (if random.random() { Rules::V2 } else { Rules::V3 }, Admission::Admitted);
-        (claim.source, claim.uploaded, claim.has_own_factors) =
-            (Source::Replaced(cid(random)), random.random(), true);
+        rules = if random.random() { Rules::V2 } else { Rules::V3 };
+        admission = Admission::Admitted;
+        claim.source = Source::Replaced(cid(random));
+        claim.uploaded = random.random();
+        claim.has_own_factors = true;
     }
     let action = match random.random_range(0..5) {
         0 => Action::Put { claim, request, admission },

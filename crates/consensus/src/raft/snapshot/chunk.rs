@@ -4,7 +4,7 @@ use cluster_core::{
     PinKey,
     pinset::{RowReader, RowWriter, stored_pin},
     ports::datastore::{Row, Tree},
-    tables::{Rows, stored},
+    tables::stored,
 };
 use sha2::{Digest as _, Sha256};
 
@@ -27,8 +27,7 @@ pub type Sum = [u8; CHECKSUM];
 pub enum Section {
     /// The pinset.
     Pins,
-    /// The results of client requests that carried a request ID, kept so that members can detect retries. Snapshots from and
-    /// for 0.3.0 have all tables in one more row, and end here.
+    /// The results of client requests that carried a request ID, kept so that members can detect retries.
     Requests,
     /// The tables and their floors. A snapshot without any leaves this section out.
     Tables,
@@ -188,10 +187,7 @@ impl Chunk {
         for whole @ (key, row) in &self.rows {
             let is_row = match self.place.section {
                 Section::Pins => PinKey::from_bytes(key).is_ok() && row.first() == Some(&stored_pin::VERSION),
-                Section::Requests => {
-                    matches!(key.first(), Some(b'r' | b't'))
-                        || (key == stored::FACTS_OF_0_3 && Rows::decode(row).is_some())
-                }
+                Section::Requests => matches!(key.first(), Some(b'r' | b't')),
                 Section::Tables => stored::is_sound(whole),
             };
             if !is_row || key.as_slice() <= before {

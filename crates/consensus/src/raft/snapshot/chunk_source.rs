@@ -1,10 +1,7 @@
 //! Makes the chunks of a snapshot from a view of the store.
 
 use super::chunk::{Chunk, ChunkName, MAX_CHUNK, Place, Section, TABLES_FOLLOW};
-use cluster_core::{
-    ports::datastore::{Snapshot, StoreError, Tree},
-    tables::stored,
-};
+use cluster_core::ports::datastore::{Snapshot, StoreError, Tree};
 use std::{
     hash::{DefaultHasher, Hash as _, Hasher as _},
     ops::Bound,
@@ -39,8 +36,6 @@ pub(in super::super) struct ChunkSource {
     view: Arc<dyn Snapshot>,
     /// Where the next chunk begins, or `None` once all chunks have been produced.
     next: Option<Place>,
-    /// Whether the receiver runs 0.3.0, and needs all tables in one row.
-    pub(in super::super) is_for_0_3: bool,
 }
 
 impl std::fmt::Debug for ChunkSource {
@@ -51,11 +46,11 @@ impl std::fmt::Debug for ChunkSource {
 
 impl ChunkSource {
     pub(in super::super) fn new(view: Arc<dyn Snapshot>) -> Self {
-        Self { view, next: Some(Place::FIRST), is_for_0_3: false }
+        Self { view, next: Some(Place::FIRST) }
     }
 
     /// Does blocking disk I/O.
-    pub(in super::super) fn has_tables(&self) -> Result<bool, StoreError> {
+    fn has_tables(&self) -> Result<bool, StoreError> {
         Ok(!self.view.prefix(Tree::Tables, &[], 1)?.is_empty())
     }
 
@@ -65,10 +60,7 @@ impl ChunkSource {
         let mut rows = Vec::new();
         let mut bytes = 0;
         let is_requests = place.section == Section::Requests;
-        if self.is_for_0_3 && is_requests && place.after.is_empty() {
-            let facts = stored::small_tables(&*self.view)?.known_to_0_3();
-            rows.push((stored::FACTS_OF_0_3.to_vec(), facts.encode()));
-        }
+
         let mut upto = visit(&*self.view, &place, None, |key, row| {
             bytes += key.len() + row.len();
             let is_full = bytes >= CHUNK_BYTES || rows.len() + 1 >= CHUNK_ROWS || ends_chunk(&key);
@@ -76,7 +68,7 @@ impl ChunkSource {
             rows.push((key, row));
             last
         })?;
-        if is_requests && upto.is_none() && !self.is_for_0_3 && self.has_tables()? {
+        if is_requests && upto.is_none() && self.has_tables()? {
             upto = Some(TABLES_FOLLOW.to_vec());
         }
         let chunk = Chunk { place, upto, rows };

@@ -9,7 +9,7 @@ use cluster_core::{
         stored_pin,
     },
     ports::datastore::{Row, StoreError},
-    tables::{Change, Rows, stored},
+    tables::stored,
 };
 use std::collections::BTreeMap;
 
@@ -64,10 +64,7 @@ fn add(
             Section::Tables => {
                 mutation.changes.extend(stored::overwrite(mutation.staged, key.to_vec(), Some(row))?)
             }
-            // 0.3.0 drops no row, so merging makes the tables equal.
-            Section::Requests if key == stored::FACTS_OF_0_3 => {
-                Change::from(Rows::decode(row).unwrap_or_default()).stage(mutation.staged)?;
-            }
+
             Section::Requests => {
                 mutation.counters.add(Counter::Requests, outcomes(key));
                 mutation.staged.put(section.tree(), key.to_vec(), row.to_vec());

@@ -43,7 +43,8 @@ impl RaftStateMachine {
     ) -> Result<(), StateMachineError> {
         let mut parts = Parts::default();
         // The chunks come in key order, so many of them in one batch are written as whole tables.
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         loop {
             let store = self.shared.store.clone();
             let read = blocking(move || {

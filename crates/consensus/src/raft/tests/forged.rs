@@ -87,10 +87,12 @@ impl Forge {
             snapshot_threshold: 1000,
             trailing_logs: 1000,
         };
-        let (cluster, run) = (ClusterId::random(), RunId::random());
+        let cluster = ClusterId::random();
+        let run = RunId::random();
         let parts = RaftParts { store: shared, pinset, calls: Arc::new(OnlyLeader(run)) };
         let node = RaftNode::start(settings, parts).await.unwrap();
-        let (leader, other) = (PeerId::random(), PeerId::random());
+        let leader = PeerId::random();
+        let other = PeerId::random();
         let made = Self { store, node, leader, other, local, cluster, run };
         let first = made.append(None, vec![made.members(at(0)), change(1), change(2)], Some(at(2)));
         let first = Request::Append(first);

@@ -198,7 +198,8 @@ fn the_pinset_waits_for_the_log() {
     let test = async {
         let store = Arc::new(MemoryStore::new());
         // The log's worker gets a host of its own, so that it can be stalled alone.
-        let (log_host, log_store) = (simulation::host(HostClock::default(), 0), store.clone());
+        let log_host = simulation::host(HostClock::default(), 0);
+        let log_store = store.clone();
         let log =
             simulation::spawn_on(log_host, async { RaftLogStore::open(log_store).unwrap() }).await.unwrap();
         let mut peer = Peer::with_log(log, store.clone(), config(PeerId::random())).await.unwrap();
@@ -296,7 +297,8 @@ fn entries_are_not_applied_after_a_gap() {
 /// A gateway serves before the log is replayed, so it would go back to an older version of a name.
 #[test]
 fn an_applied_ipns_record_survives_a_power_cut() {
-    let (store, peer) = (Arc::new(MemoryStore::new()), PeerId::random());
+    let store = Arc::new(MemoryStore::new());
+    let peer = PeerId::random();
     let mut writer =
         Writer::open(store.clone() as Arc<dyn Datastore>, RaftBackend::default(), config(peer)).unwrap();
     let key = record_key(&PeerId::random(), 8);

@@ -195,7 +195,8 @@ async fn an_interrupted_installation_leaves_the_old_or_the_new_pinset() {
     let mut source = source(1500).await;
     let new = replicated(&*source.store);
     let local = PeerId::random();
-    let (mut olds, mut news) = (0, 0);
+    let mut olds = 0;
+    let mut news = 0;
     for commits in 0.. {
         let store = MemoryStore::new();
         let mut target = Peer::open_as(Arc::new(store.clone()), config(local)).await.unwrap();

@@ -58,8 +58,8 @@ fn prune(replica: &mut Replica) {
 /// Connects `to` with a source that stops after so many `answers`. Returns the bytes of all questions and answers.
 fn reconcile(from: &Replica, is_follower: bool, to: &mut Replica, mut answers: usize) -> usize {
     let mut engine = CrdtEngine::new(EngineConfig { keeps_history: false, ..EngineConfig::default() });
-    let (mut inputs, mut bytes) =
-        (VecDeque::from([EngineInput::Start { random: 0 }, EngineInput::Partner(from.local)]), 0);
+    let mut inputs = VecDeque::from([EngineInput::Start { random: 0 }, EngineInput::Partner(from.local)]);
+    let mut bytes = 0;
     while let Some(input) = inputs.pop_front() {
         for output in engine.handle(input, NOW, &*to.store.snapshot().unwrap()).unwrap() {
             inputs.push_back(match output {
@@ -68,7 +68,8 @@ fn reconcile(from: &Replica, is_follower: bool, to: &mut Replica, mut answers: u
                 EngineOutput::Ask { number, question, .. } => {
                     let source = Source { life: (!is_follower).then_some(0) };
                     let answer = source.answer(&*from.store.snapshot().unwrap(), &question).unwrap();
-                    (answers, bytes) = (answers - 1, bytes + question.encoded_len() + answer.encoded_len());
+                    answers -= 1;
+                    bytes = bytes + question.encoded_len() + answer.encoded_len();
                     EngineInput::Answered(number, Some(answer))
                 }
                 EngineOutput::Shrink { .. } => EngineInput::Shrunk,
@@ -92,7 +93,8 @@ fn assert_same(one: &Replica, other: &Replica) {
 #[test]
 #[ignore = "slow"]
 fn a_newcomer_resumes_after_a_cut_and_a_returning_peer_gets_the_difference() {
-    let (mut source, mut other) = (replica(1), replica(2));
+    let mut source = replica(1);
+    let mut other = replica(2);
     change(&mut source, 0..30_000, 0..0);
     reconcile(&source, true, &mut other, usize::MAX);
     assert_eq!(other.rows(Tree::Pins).len(), 0, "a follower gives no rows away");
@@ -118,7 +120,9 @@ fn a_newcomer_resumes_after_a_cut_and_a_returning_peer_gets_the_difference() {
 
 #[test]
 fn rows_from_a_lost_source_spread_from_a_peer_that_is_reconciling() {
-    let (mut lost, mut holder, mut other) = (replica(1), replica(2), replica(3));
+    let mut lost = replica(1);
+    let mut holder = replica(2);
+    let mut other = replica(3);
     change(&mut lost, 0..20_000, 0..0);
     reconcile(&lost, false, &mut holder, 3);
     assert!(read_past(&*holder.store.snapshot().unwrap()).unwrap().reconciling.is_some());
@@ -151,13 +155,15 @@ fn a_needless_head_below_the_floor_goes() {
             Some(Asked::Status(asked)) => asked.blocks,
             other => panic!("{other:?}"),
         };
-    let (mut source, mut other) = (replica(1), replica(2));
+    let mut source = replica(1);
+    let mut other = replica(2);
     change(&mut source, 0..1, 0..0);
     let older = heads(&source);
     change(&mut source, 1..2, 0..0);
     prune(&mut source);
     reconcile(&source, false, &mut other, usize::MAX);
-    let (known_heads, heads) = (heads(&source), [older, heads(&source)].concat());
+    let known_heads = heads(&source);
+    let heads = [older, heads(&source)].concat();
     let begin = HistoryInput::Begin { heads: Vec::new(), max_priority: 0, total: 0 };
     for input in [begin, HistoryInput::Finish { floor: Floor::default(), heads, known_heads }] {
         other.apply(CrdtInput::History(0, Box::new(input)));
@@ -171,7 +177,8 @@ fn a_needless_head_below_the_floor_goes() {
 #[test]
 #[ignore = "slow"]
 fn more_blocks_than_one_answer_can_read_are_compared_part_by_part() {
-    let (mut source, mut other) = (replica(1), replica(2));
+    let mut source = replica(1);
+    let mut other = replica(2);
     let ids = Vec::from_iter((0..101_000u32).map(|number| BlockId::of(&number.to_be_bytes())));
     source.pretend_merged(&ids);
     other.pretend_merged(&ids[3..]);
@@ -183,7 +190,9 @@ fn more_blocks_than_one_answer_can_read_are_compared_part_by_part() {
 
 #[test]
 fn a_pin_of_a_forked_run_outlasts_a_pruning_though_it_was_repaired() {
-    let (mut earlier_life, mut restored, mut planner) = (replica(1), replica(1), replica(2));
+    let mut earlier_life = replica(1);
+    let mut restored = replica(1);
+    let mut planner = replica(2);
     change(&mut earlier_life, 1..2, 0..0);
     prune(&mut earlier_life);
     pin(&mut restored, "acknowledged");
@@ -197,7 +206,9 @@ fn a_pin_of_a_forked_run_outlasts_a_pruning_though_it_was_repaired() {
 
 #[test]
 fn a_pin_of_a_forked_run_outlasts_a_source_that_has_dropped_it_but_lacks_the_floor() {
-    let (mut earlier_life, mut restored, mut source) = (replica(1), replica(1), replica(2));
+    let mut earlier_life = replica(1);
+    let mut restored = replica(1);
+    let mut source = replica(2);
     change(&mut source, 2..3, 0..0);
     prune(&mut source);
     change(&mut earlier_life, 1..2, 0..0);
@@ -220,7 +231,8 @@ fn a_pin_of_a_forked_run_outlasts_a_source_that_has_dropped_it_but_lacks_the_flo
 
 #[test]
 fn an_undelivered_pin_stays_removed_if_its_run_has_not_forked() {
-    let (mut author, mut source) = (replica(1), replica(2));
+    let mut author = replica(1);
+    let mut source = replica(2);
     pin(&mut author, "removed");
     sync(&author, &mut source);
     source.unpin(&cid(0));
@@ -232,7 +244,8 @@ fn an_undelivered_pin_stays_removed_if_its_run_has_not_forked() {
 
 #[test]
 fn a_repair_from_before_the_pruning_does_not_bring_back_a_removed_pin() {
-    let (mut user, mut away) = (replica(1), replica(2));
+    let mut user = replica(1);
+    let mut away = replica(2);
     pin(&mut user, "first");
     sync(&user, &mut away);
     repair(&mut away, 1);
@@ -245,7 +258,8 @@ fn a_repair_from_before_the_pruning_does_not_bring_back_a_removed_pin() {
 
 #[test]
 fn the_upgrade_notes_the_runs_that_an_earlier_release_has_left_out() {
-    let (mut writer, mut earlier) = (replica(1), replica(2));
+    let mut writer = replica(1);
+    let mut earlier = replica(2);
     change(&mut writer, 0..50, 0..0);
     change(&mut writer, 0..0, 0..10);
     sync(&writer, &mut earlier);

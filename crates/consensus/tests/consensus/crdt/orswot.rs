@@ -46,7 +46,8 @@ fn a_pin_is_visible_exactly_when_the_set_of_crdts_contains_it() {
         let mut replicas: Vec<Replica> = (0..REPLICAS).map(|_| Replica::new(Packing::Immediate)).collect();
         let mut models: Vec<Orswot<u8, usize>> = vec![Orswot::new(); REPLICAS];
         for step in 0..STEPS {
-            let (at, key) = (random.random_range(0..REPLICAS), random.random_range(0..KEYS));
+            let at = random.random_range(0..REPLICAS);
+            let key = random.random_range(0..KEYS);
             match random.random_range(0..3) {
                 0 => {
                     replicas[at].pin(&cid(key), &format!("{at} {step}"));

@@ -54,7 +54,9 @@ fn fields(mut bytes: &[u8]) -> Vec<(u64, Field<'_>)> {
 
 /// Decodes upper-case base32 without padding.
 fn base32(text: &str) -> Vec<u8> {
-    let (mut bits, mut count, mut bytes) = (0u32, 0, Vec::new());
+    let mut bits = 0u32;
+    let mut count = 0;
+    let mut bytes = Vec::new();
     for c in text.bytes() {
         let value = match c {
             b'A'..=b'Z' => c - b'A',
@@ -83,7 +85,9 @@ struct Decoded {
 }
 
 fn entry(bytes: &[u8]) -> (Vec<u8>, Option<String>, Option<Vec<u8>>) {
-    let (mut key, mut id, mut value) = (Vec::new(), None, None);
+    let mut key = Vec::new();
+    let mut id = None;
+    let mut value = None;
     for field in fields(bytes) {
         match field {
             (1, Field::Bytes(text)) => {
@@ -308,7 +312,8 @@ fn operations_during_a_first_walk_are_packed_after_it() {
 
 #[test]
 fn two_peers_that_write_the_same_block_agree_on_it() {
-    let (mut one, mut other) = (Replica::new(Packing::Immediate), Replica::new(Packing::Immediate));
+    let mut one = Replica::new(Packing::Immediate);
+    let mut other = Replica::new(Packing::Immediate);
     let first = announced(&one.pin(&c1(), "both"));
     other.merge(&one.block(&first));
     let removal = announced(&one.unpin(&c1()));

@@ -31,7 +31,8 @@ fn shown(replica: &Replica) -> Option<Pin> {
 /// Pins as a user, on peer 0.
 pub(crate) fn pin(replica: &mut Replica, name: &str) {
     let mut pin = Pin { allocations: vec![peer(0)], ..Pin::new(cid(0)) };
-    (pin.options.name, pin.options.replication) = (name.to_owned(), ReplicationFactors { min: 1, max: 1 });
+    pin.options.name = name.to_owned();
+    pin.options.replication = ReplicationFactors { min: 1, max: 1 };
     replica.submit(OperationKind::Pin(Box::new(pin))).0.unwrap();
 }
 
@@ -187,9 +188,11 @@ fn an_upload_does_not_weaken_a_pin_that_its_peer_did_not_know() {
 
 /// Returns the name that the pin would have if nobody had repaired it. `by_user` says whose tombstones count.
 fn name_by_users(replica: &Replica, by_user: impl Fn(&BlockId) -> bool) -> Option<String> {
-    let (mut versions, mut removed) = (Vec::new(), BTreeSet::new());
+    let mut versions = Vec::new();
+    let mut removed = BTreeSet::new();
     for (_, bytes) in replica.rows(Tree::Blocks) {
-        let (id, delta) = (BlockId::of(&bytes), Block::decode(&bytes).unwrap().delta);
+        let id = BlockId::of(&bytes);
+        let delta = Block::decode(&bytes).unwrap().delta;
         removed.extend(delta.tombstones.into_iter().filter(|_| by_user(&id)).map(|tombstone| tombstone.id));
         versions.extend(delta.elements.into_iter().map(|element| (delta.priority, element.value, id)));
     }
@@ -208,7 +211,8 @@ fn random_histories_end_as_if_only_users_had_written() {
         let mut replicas = [(); 3].map(|()| Replica::new(packing));
         let mut unpins = BTreeSet::new();
         for step in 0..30 {
-            let (at, other) = (random.random_range(0..3), random.random_range(0..3));
+            let at = random.random_range(0..3);
+            let other = random.random_range(0..3);
             match random.random_range(0..8) {
                 0 => pin(&mut replicas[at], &format!("{step}")),
                 1 if shown(&replicas[at]).is_some() => {

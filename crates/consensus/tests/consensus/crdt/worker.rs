@@ -180,7 +180,8 @@ async fn batching_waits_for_its_number() {
 
 #[tokio::test]
 async fn settled_heads_cover_a_batched_pin_and_only_a_peer_with_that_pin_has_them() {
-    let (author, peer) = (start(Arc::new(MemoryStore::new()), Batching::new(1000, LONG)), PeerId::random());
+    let author = start(Arc::new(MemoryStore::new()), Batching::new(1000, LONG));
+    let peer = PeerId::random();
     author.pin(1).await;
     let heads = author.consensus.history().unwrap().settled_heads().await.unwrap().unwrap();
     assert_eq!(author.deltas(), [1]);

@@ -114,7 +114,8 @@ fn a_voter_loses_its_vote_and_gets_it_back() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
-        let (one, two) = ((leader + 1) % 3, (leader + 2) % 3);
+        let one = (leader + 1) % 3;
+        let two = (leader + 2) % 3;
         let peer = cluster.members[one].peer;
         let other = cluster.members[two].node().clone();
         other.demote(peer, TIME_LIMIT).await.unwrap();
@@ -203,10 +204,12 @@ fn a_voter_that_is_needed_for_a_majority_cannot_be_removed() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
-        let (away, needed) = ((leader + 1) % 3, (leader + 2) % 3);
+        let away = (leader + 1) % 3;
+        let needed = (leader + 2) % 3;
         cluster.stop_member(away).await;
         let node = cluster.members[leader].node().clone();
-        let (peer, missing) = (cluster.members[needed].peer, cluster.members[away].peer);
+        let peer = cluster.members[needed].peer;
+        let missing = cluster.members[away].peer;
         for done in [node.remove_member(peer, BRIEF).await, node.demote(peer, BRIEF).await] {
             let Err(MembershipError::TimedOut { cause }) = done else { panic!("{done:?}") };
             assert!(cause.contains("only 1 of the 2 voters"), "{cause}");
@@ -230,8 +233,10 @@ fn a_voter_that_is_demoted_during_its_removal_does_not_stay_a_learner() {
         for offset in (5..50).step_by(10).map(Duration::from_millis) {
             let mut cluster = Cluster::start(1000).await;
             let leader = cluster.leader().await;
-            let (gone, third) = ((leader + 1) % 3, cluster.members[(leader + 2) % 3].peer);
-            let (node, peer) = (cluster.members[leader].node(), cluster.members[gone].peer);
+            let gone = (leader + 1) % 3;
+            let third = cluster.members[(leader + 2) % 3].peer;
+            let node = cluster.members[leader].node();
+            let peer = cluster.members[gone].peer;
             cluster.wires.cut_off(third);
             let (_, removed, ()) = tokio::join!(
                 biased;
@@ -256,7 +261,8 @@ fn the_last_voter_stays() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
-        let (one, two) = ((leader + 1) % 3, (leader + 2) % 3);
+        let one = (leader + 1) % 3;
+        let two = (leader + 2) % 3;
         cluster.members[one].node().leave(TIME_LIMIT).await.unwrap();
         cluster.becomes(one, RaftState::Removed).await;
         // When the leader leaves, the only remaining voter takes over.
@@ -281,7 +287,8 @@ fn the_leadership_is_handed_over() {
         let mut cluster = Cluster::start(1000).await;
         for _ in 0..3 {
             let leader = cluster.leader().await;
-            let (follower, next) = ((leader + 1) % 3, (leader + 2) % 3);
+            let follower = (leader + 1) % 3;
+            let next = (leader + 2) % 3;
             let peer = cluster.members[next].peer;
             cluster.members[follower].node().transfer_leadership(peer, TIME_LIMIT).await.unwrap();
             cluster.becomes(next, RaftState::Leader).await;
@@ -300,7 +307,8 @@ fn a_leader_steps_aside_while_there_is_somebody_else() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
-        let (one, two) = ((leader + 1) % 3, (leader + 2) % 3);
+        let one = (leader + 1) % 3;
+        let two = (leader + 2) % 3;
         assert!(!cluster.members[one].node().step_aside(TIME_LIMIT).await, "it does not lead");
         let term = cluster.members[leader].node().status().term;
         assert!(cluster.members[leader].node().step_aside(TIME_LIMIT).await);
@@ -325,7 +333,8 @@ fn without_a_majority_no_member_comes_or_goes() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
-        let (one, two) = ((leader + 1) % 3, (leader + 2) % 3);
+        let one = (leader + 1) % 3;
+        let two = (leader + 2) % 3;
         cluster.stop_member(one).await;
         cluster.stop_member(two).await;
         let lost = cluster.members[one].peer;

@@ -19,7 +19,8 @@ fn a_read_after_the_barrier_sees_what_was_acknowledged() {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
         for number in 0..60u16 {
-            let (writer, reader) = (usize::from(number) % 3, (usize::from(number) / 3) % 3);
+            let writer = usize::from(number) % 3;
+            let reader = (usize::from(number) / 3) % 3;
             cluster.members[writer].consensus().submit(add(number)).await.unwrap();
             cluster.members[reader].consensus().read_barrier().await.unwrap();
             assert!(
@@ -37,7 +38,8 @@ fn a_strong_read_fails_on_a_member_that_is_cut_off() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let old = cluster.leader().await;
-        let (one, two) = ((old + 1) % 3, (old + 2) % 3);
+        let one = (old + 1) % 3;
+        let two = (old + 2) % 3;
         cluster.members[old].node().read_barrier(TIME_LIMIT).await.unwrap();
         cluster.wires.cut_off(cluster.members[old].peer);
         until("another leader", || async {
@@ -90,7 +92,8 @@ fn a_read_needs_a_round_that_begins_after_it() {
     simulate(async {
         let mut cluster = Cluster::start(1000).await;
         let leader = cluster.leader().await;
-        let (reader, writer) = ((leader + 1) % 3, (leader + 2) % 3);
+        let reader = (leader + 1) % 3;
+        let writer = (leader + 2) % 3;
         // Wait until all members are ready. Until then they send their own read-index requests, which would skew the count.
         for member in &cluster.members {
             let mut ready = member.node().ready();

@@ -199,7 +199,8 @@ impl Decommission {
         let Some((mut pin, etag)) = self.pinset.pin_of(status.pin.key()).await? else { return Ok(true) };
         let failed =
             status.peers.iter().filter(|on_peer| on_peer.peer != leaving && could_not_fetch(on_peer));
-        let (failed, staying) = (Vec::from_iter(failed.map(|on_peer| on_peer.peer)), self.roster.staying());
+        let failed = Vec::from_iter(failed.map(|on_peer| on_peer.peer));
+        let staying = self.roster.staying();
         let others = staying.iter().filter(|peer| !pin.is_remote_for(peer) && !failed.contains(peer));
         let lacking = pin.options.replication.needed().saturating_sub(others.count());
         if lacking == 0 {

@@ -53,7 +53,8 @@ impl KuboCopies<'_> {
 
     /// Peers that share a daemon are one copy, and a departing peer vouches for no other.
     fn count(&self, has: impl Fn(&KuboState) -> bool) -> usize {
-        let (staying, daemon) = (self.roster.staying(), |peer: &PeerId| self.roster.last_ping(peer).ipfs_id);
+        let staying = self.roster.staying();
+        let daemon = |peer: &PeerId| self.roster.last_ping(peer).ipfs_id;
         let holders =
             self.others.answered.iter().filter(|(peer, state)| staying.contains(peer) && has(&state.kubo));
         BTreeSet::from_iter(holders.map(|(peer, _)| peer).chain([&self.peer]).filter_map(daemon)).len().max(1)

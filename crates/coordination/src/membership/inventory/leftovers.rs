@@ -57,7 +57,8 @@ impl Inventory {
 
     /// Stops counting at `limit`.
     pub(super) async fn strays(&self, limit: u64) -> Result<Strays, ApiError> {
-        let (mut strays, mut pages) = (Strays::default(), self.daemon_pins());
+        let mut strays = Strays::default();
+        let mut pages = self.daemon_pins();
         while strays.count < limit
             && let Some(page) = pages.try_next().await?
         {
@@ -81,7 +82,8 @@ impl Inventory {
     ) -> Result<Vec<String>, ApiError> {
         let found = self.pinset.view(move |view| {
             // A pin that a backup lists as removed may have been made again after it.
-            let (since, mut found) = (since.max(store_origin::read(view)?.1), Vec::new());
+            let since = since.max(store_origin::read(view)?.1);
+            let mut found = Vec::new();
             for cid in cids {
                 let Ok(key) = cid.parse().map(|cid: Cid| PinKey::from_cid(&cid)) else { continue };
                 if removed::get(view, &key, now())?.is_some_and(|removed| removed.at >= since)
@@ -128,7 +130,9 @@ impl Inventory {
         cids: fn(&T) -> Vec<Cid>,
     ) -> Result<(Vec<T>, Option<UnixMillis>), ApiError> {
         let unknown = self.pinset.read(move |store| {
-            let (view, mut unknown, mut last_change) = (store.snapshot()?, Vec::new(), None);
+            let view = store.snapshot()?;
+            let mut unknown = Vec::new();
+            let mut last_change = None;
             'items: for item in items {
                 for key in cids(&item).iter().map(PinKey::from_cid) {
                     let since = read::tracker_row(&*view, &key)?.map(|row| row.since);

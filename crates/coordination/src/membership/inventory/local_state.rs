@@ -8,10 +8,7 @@ use crate::{
     SyncStatus,
     ownership::mfs::FreshRoot,
     pinset_reader::PinsetReader,
-    roster::{
-        Roster,
-        inventory_query::{InventoryQuery, Uploads},
-    },
+    roster::{Roster, inventory_query::InventoryQuery},
 };
 use cluster_core::{
     Cid, PeerId, PinDepth, PinKey, UnixMillis,
@@ -62,9 +59,6 @@ pub(crate) struct LocalState {
     pub(crate) kubo: KuboState,
     /// Why `kubo` is not known.
     pub(crate) kubo_error: Option<String>,
-    /// A peer of 0.4.0 tells only that it has a new upload or a fresh root, not which or whose.
-    #[serde(skip)]
-    pub(crate) has_unlisted_content: bool,
 }
 
 /// The answers of several peers.
@@ -80,15 +74,9 @@ impl LocalState {
         Self { kubo: KuboState::default(), kubo_error: None, ..self }
     }
 
-    /// Returns `None` if `peer` cannot answer: it is a Go peer, runs a release before 0.4.0, or does not trust this peer.
+    /// Returns `None` if `peer` cannot answer: it is a Go peer, or does not trust this peer.
     pub(crate) async fn ask(roster: &Roster, peer: PeerId) -> Result<Option<Self>, CallError> {
-        let ask = async {
-            if let Some(state) = InventoryQuery::LocalState.put(roster, peer).await? {
-                return Ok(Some(state));
-            }
-            let uploads = InventoryQuery::Uploads.put::<Uploads>(roster, peer).await?;
-            Ok(uploads.map(|uploads| Self { has_unlisted_content: uploads.has_new, ..Self::default() }))
-        };
+        let ask = InventoryQuery::LocalState.put(roster, peer);
         let late = CallError::Timeout { method: "Cluster.Ask", after: ANSWER_LIMIT };
         timeout(ANSWER_LIMIT, ask).await.unwrap_or(Err(late))
     }
@@ -104,7 +92,8 @@ impl LocalStates {
     ///
     /// Ask before syncing pins and rows: then a root or an upload is either listed here, or its claim is among the changes.
     pub(crate) async fn of_writers(sync_status: &SyncStatus) -> Self {
-        let (roster, mut writers) = (&*sync_status.roster, sync_status.writers().await);
+        let roster = &*sync_status.roster;
+        let mut writers = sync_status.writers().await;
         writers.retain(|peer, _| !roster.is_foreign(peer));
         writers.insert(roster.local, true);
         let ask = |(peer, is_present)| async move {
@@ -173,7 +162,9 @@ impl Inventory {
         let uploading = [self.reservations.uploading(), self.files.changing().await?].concat();
         // A failure to list them must not hide the rest.
         let has_new_uploads = self.has_new_uploads().await.unwrap_or(true);
-        let (rows, roots, mut fresh_roots) = (self.roster.rows(), self.files.roots().await?, Vec::new());
+        let rows = self.roster.rows();
+        let roots = self.files.roots().await?;
+        let mut fresh_roots = Vec::new();
         let has_roots = !roots.is_empty();
         for (root, is_settled) in roots {
             let tenant = root.tenant().and_then(|owner| rows.get::<Tenants>(&owner));
@@ -184,7 +175,9 @@ impl Inventory {
             }
         }
         let stored = self.pinset.read(|store| {
-            let (view, mut names, mut has_names) = (store.snapshot()?, naming::read::names_of(None), false);
+            let view = store.snapshot()?;
+            let mut names = naming::read::names_of(None);
+            let mut has_names = false;
             while !has_names && !names.is_done() {
                 has_names = !naming::read::next_names(&*view, &mut names, MAX_PAGE)?.is_empty();
             }
@@ -212,7 +205,6 @@ impl Inventory {
             unclaimed_bytes: self.ipfs.unclaimed_bytes(),
             kubo_error: kubo.as_ref().err().cloned(),
             kubo: kubo.unwrap_or_default(),
-            has_unlisted_content: false,
         })
     }
 

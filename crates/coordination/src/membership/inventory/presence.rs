@@ -35,7 +35,8 @@ impl Inventory {
         if !self.ipfs.has_block(lengthen(&root.cid)).await? {
             return Ok(Presence::Gone);
         }
-        let (mut walk, mut leaves) = (walk_of(root.cid, root.depth()), Vec::new());
+        let mut walk = walk_of(root.cid, root.depth());
+        let mut leaves = Vec::new();
         loop {
             let next = walk.next();
             match next {

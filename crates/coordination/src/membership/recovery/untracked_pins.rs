@@ -44,9 +44,11 @@ fn row_key(key: &PinKey) -> Vec<u8> {
 impl Recovery {
     pub(super) async fn track_daemon_pins(&self) {
         until_done(|| self.list_daemon_pins()).await;
-        let (mut checked_batch, mut has_asked_others) = (None, false);
+        let mut checked_batch = None;
+        let mut has_asked_others = false;
         loop {
-            let (began, batch) = (Instant::now(), Some(self.inventory.pinset.newest_batch()));
+            let began = Instant::now();
+            let batch = Some(self.inventory.pinset.newest_batch());
             if batch != checked_batch || !has_asked_others {
                 match round(Box::pin(self.check_untracked(&mut has_asked_others))).await {
                     Ok(true) => return,
@@ -60,7 +62,8 @@ impl Recovery {
 
     /// Returns whether the listing is done.
     async fn list_daemon_pins(&self) -> Result<bool, ApiError> {
-        let (inventory, is_follower) = (&self.inventory, self.inventory.roster.is_follower);
+        let inventory = &self.inventory;
+        let is_follower = self.inventory.roster.is_follower;
         let state = inventory
             .pinset
             .view(|view| Ok((view.get(Tree::Meta, UNLISTED_KEY)?, store_origin::read(view)?.0)));
@@ -89,7 +92,8 @@ impl Recovery {
 
     /// Goes through the rows once. Returns whether there were none.
     async fn check_untracked(&self, has_asked_others: &mut bool) -> Result<bool, ApiError> {
-        let (Inventory { roster, pinset, .. }, sync_status) = (&*self.inventory, &self.sync_status);
+        let Inventory { roster, pinset, .. } = &*self.inventory;
+        let sync_status = &self.sync_status;
         if pinset.view(|view| view.prefix(Tree::Meta, PREFIX, 1)).await?.is_empty() {
             return Ok(true);
         }

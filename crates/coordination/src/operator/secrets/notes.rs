@@ -14,13 +14,18 @@ pub(super) fn of_progress(status: &SecretStatus) -> Vec<String> {
     let is_unfinished = has(RecipientState::Silent) || has(RecipientState::Pending);
     let notes = [
         has(RecipientState::Manual).then(|| {
-            format!("A Go peer or an older release cannot fetch the secret, and admits anybody with the old one: {BY_HAND}.")
+            format!("A Go peer cannot fetch the secret, and admits anybody with the old one: {BY_HAND}.")
         }),
         is_unfinished.then(|| match status.accepts_old {
-            true => "A peer that is off fetches the secret when it is back.".to_owned(),
-            false => format!("If a peer was off during the whole rotation, it can no longer connect: {BY_HAND}."),
+            true => "A peer that is off fetches the secret when it is back. If it runs 0.6.0, upgrade it before you start it: that release \
+                     trusts the old secret until then.".to_owned(),
+            false => {
+                format!("If a peer was off during the whole rotation, it can no longer connect: {BY_HAND}.")
+            }
         }),
-        status.accepts_old.then(|| "Once all have it, `secret retire` ends the use of the old secret.".to_owned()),
+        status
+            .accepts_old
+            .then(|| "Once all have it, `secret retire` ends the use of the old secret.".to_owned()),
     ];
     notes.into_iter().flatten().collect()
 }
@@ -35,7 +40,7 @@ pub(super) fn of_rotation(
     let notes = [
         (
             with_followers,
-            "Whoever has the old secret gets the new one, so this excludes nobody. Followers that run Go or an older release, or \
+            "Whoever has the old secret gets the new one, so this excludes nobody. Followers that run Go, or \
              that are off until `secret retire`, need a new invitation.",
         ),
         (

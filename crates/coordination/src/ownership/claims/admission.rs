@@ -82,7 +82,8 @@ impl ClaimService {
         details: &Details,
     ) -> Result<(Pin, Etag), ApiError> {
         let Details { request, size, uploaded, is_replacement, .. } = *details;
-        let (mut quota, key) = (self.roster.tenant(owner)?.quota, asked.kind.key());
+        let mut quota = self.roster.tenant(owner)?.quota;
+        let key = asked.kind.key();
         let action = if let Some(pin) = asked.kind.pin() {
             let mut claim = Claim { size, uploaded, ..self.draft(owner, pin.clone()) };
             if let Err(refusal) = self.check_options(owner, &pin.options) {
@@ -101,7 +102,7 @@ impl ClaimService {
                 quota = self.pinset.view(move |view| usage::quota(view, &owner, true)).await?;
             }
             claim.pin.allocations.clone_from(&details.receivers);
-            claim.pin.created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
+            claim.pin.created = pin.created.or_else(|| self.pin_service.arrivals.next());
             Action::Put { claim: claim.into(), request, admission: Admission::Check(quota) }
         } else {
             if !is_replacement {

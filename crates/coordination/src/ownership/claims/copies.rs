@@ -4,7 +4,6 @@ use super::ClaimService;
 use crate::roster::upload_query::UploadQuery;
 use cluster_core::{
     Cid, ErrorKind, PeerId, Pin, PinKey, TrackerStatus,
-    capability::Capability,
     claims::{Claim, ClaimId, Owner},
     ports::{
         StatusApi,
@@ -40,9 +39,12 @@ impl ClaimService {
         if let Some(cause) = claim.failure() {
             return Ok(Copies::Refused(cause.to_owned()));
         }
-        let (key, needed) = (claim.pin.key(), claim.pin.options.replication.needed());
+        let key = claim.pin.key();
+        let needed = claim.pin.options.replication.needed();
         let status = self.status.status(key, Scope::Cluster).await?;
-        let (mut pinned, mut working, mut cause) = (Vec::new(), 0, None);
+        let mut pinned = Vec::new();
+        let mut working = 0;
+        let mut cause = None;
         let counts = |peer| self.counts(peer, &status.pin.allocations, status.pin.is_everywhere());
         for holder in status.peers.iter().filter(|holder| counts(&holder.peer)) {
             match holder.status {
@@ -81,8 +83,7 @@ impl ClaimService {
         let Some((pin, _)) = self.pinset.pin_of(PinKey::from_cid(&id.0)).await? else { return Ok(false) };
         let mut holders = if pin.is_everywhere() { self.roster.running() } else { pin.allocations.clone() };
         holders.retain(|peer| self.counts(peer, &pin.allocations, pin.is_everywhere()));
-        let can_tell =
-            |peer| receivers.contains(peer) && self.roster.has(peer, Capability::Offers) == Some(true);
+        let can_tell = |peer| receivers.contains(peer) && self.roster.release_of(peer).is_some();
         if !holders.iter().all(can_tell) {
             return Ok(false);
         }
@@ -117,7 +118,8 @@ impl ClaimService {
 
     /// Lists the holders of `cid` that can take its successor, of which they have most blocks.
     pub(crate) async fn holders_for_successor(&self, cid: &Cid) -> Result<Vec<PeerId>, ApiError> {
-        let (pin, usable) = (self.pinset.pin_of(PinKey::from_cid(cid)).await?, self.candidates());
+        let pin = self.pinset.pin_of(PinKey::from_cid(cid)).await?;
+        let usable = self.candidates();
         Ok(pin
             .into_iter()
             .flat_map(|(pin, _)| pin.allocations)

@@ -5,13 +5,13 @@ use crate::pins::service::CHANGED_AT_ONCE;
 use cluster_core::{
     Pin, PinKey, PinKind, PinKindFilter,
     access::{Caller, Scopes},
-    capability::Capability,
     claims::Action,
     ports::{
         PinsetApi,
         cluster_api::ApiError,
         consensus::{Etag, Precondition, Rejection, SubmitError},
     },
+    release::Release,
 };
 use cluster_unixfs::{
     cid_format::{lengthen, shorten},
@@ -111,9 +111,9 @@ impl ClaimService {
         precondition: Precondition,
         by: Option<&Caller>,
     ) -> Result<Pin, ApiError> {
-        // A member of an earlier release would refuse the entry that the others apply.
+        // A member of 0.6.0 would refuse the entry that the others apply.
         if self.roster.is_raft {
-            self.tables.require(Capability::GoShards).await?;
+            self.roster.require(Release::V0_7).await?;
         }
         let pin = self.apply(key, Action::Force, precondition).await?;
         if let Some(by) = by {

@@ -223,7 +223,8 @@ impl ClaimReconciler {
 
     async fn examine(&self, keys: BTreeSet<PinKey>) -> Result<(), ApiError> {
         let examined = self.pinset.read(move |store| {
-            let (view, mut all) = (store.snapshot()?, Vec::new());
+            let view = store.snapshot()?;
+            let mut all = Vec::new();
             for key in keys {
                 let Some(found) = Found::read(&*view, key)? else { continue };
                 let row =
@@ -232,8 +233,10 @@ impl ClaimReconciler {
             }
             Ok(all)
         });
-        let (work, examined) = (&self.work, examined.await?);
-        let (mut writers, mut outdated) = (None, Vec::new());
+        let work = &self.work;
+        let examined = examined.await?;
+        let mut writers = None;
+        let mut outdated = Vec::new();
         for (row, found) in examined {
             outdated
                 .extend(found.claims.iter().any(|claim| self.is_outdated(claim)).then(|| found.key.clone()));
@@ -264,10 +267,13 @@ impl ClaimReconciler {
     async fn note_usage(&self) {
         loop {
             sleep(NOTE_EVERY).await;
-            let (rows, peers) = (self.roster.rows(), self.roster.own_members().len());
+            let rows = self.roster.rows();
+            let peers = self.roster.own_members().len();
             let noted = async {
                 let changed = self.pinset.read(move |store| {
-                    let (view, today, mut changed) = (store.snapshot()?, Day::of(now()), Vec::new());
+                    let view = store.snapshot()?;
+                    let today = Day::of(now());
+                    let mut changed = Vec::new();
                     for name in rows.keys::<Tenants>() {
                         changed.extend(usage::note(&*view, &name, today, usage::now(&*view, &name, peers)?)?);
                     }

@@ -25,7 +25,8 @@ impl ClaimService {
         new: PinRequest,
         number: Option<u64>,
     ) -> Result<Pin, ApiError> {
-        let (by, stand_in) = (new.by.clone(), old.replaced_by(new.pin.cid));
+        let by = new.by.clone();
+        let stand_in = old.replaced_by(new.pin.cid);
         by.check(Scopes::UNPIN, "unpin")?;
         if old.is_live() && old.pin.cid != new.pin.cid {
             self.put(stand_in.clone(), Admission::Admitted, Precondition::None).await?;
@@ -53,7 +54,8 @@ impl ClaimService {
         key: &PinKey,
         request: Option<u64>,
     ) -> Result<(), ApiError> {
-        let (owner, key) = (owner.clone(), key.clone());
+        let owner = owner.clone();
+        let key = key.clone();
         let stand_in = self.pinset.read(move |store| {
             let view = store.snapshot()?;
             for new in successors::living(&*view, &key)? {
@@ -76,7 +78,8 @@ impl ClaimService {
     /// Ends a replaced claim if its successor is complete or unpinned, and shows it again if that has failed. Returns whether
     /// that waits for the claims of all writers, which `is_synced` says this peer has.
     pub(super) async fn finish_replacement(&self, old: &Claim, is_synced: bool) -> Result<bool, ApiError> {
-        let (Source::Replaced(by), owner) = (&old.source, &old.owner) else { return Ok(false) };
+        let Source::Replaced(by) = &old.source else { return Ok(false) };
+        let owner = &old.owner;
         let is_recent = self.roster.earliest_time().since(old.pin.timestamp.unwrap_or_default().millis())
             < INTERRUPTED_AFTER;
         let shown = Claim { request: !old.request, source: Source::Request, ..old.clone() };
@@ -96,8 +99,8 @@ impl ClaimService {
                 }
             }
             Some(new) if new.is_listed() && new.is_replaced() => {
-                let (next, unchanged) =
-                    (Claim { source: new.source, ..old.clone() }, Precondition::IfMatch(old.etag()));
+                let next = Claim { source: new.source, ..old.clone() };
+                let unchanged = Precondition::IfMatch(old.etag());
                 return unless_outdated(self.put(next, Admission::Admitted, unchanged).await).map(|()| false);
             }
             new if !is_synced && !new.as_ref().is_some_and(Claim::is_listed) => return Ok(true),

@@ -5,13 +5,13 @@ use super::{ClaimService, Details, operation};
 use cluster_core::{
     Pin, PinDepth, PinKey, PinOptions,
     access::{Caller, Scopes, weakening},
-    capability::Capability,
-    claims::{Action, Admission, Owner, Rules},
+    claims::{Action, Admission, Owner},
     ports::{
         ConsistencyApi,
         cluster_api::{ApiError, PinRequest},
         consensus::{Etag, Operation, OperationKind, Precondition, Rejection, RequestId, SubmitError},
     },
+    release::Release,
 };
 
 /// How often a pin is checked again because it has changed between the check and the write.
@@ -51,10 +51,10 @@ impl ClaimService {
         let Pin { options, depth, .. } =
             own.or(owner.is_operator().then(|| Pin::new(pin.cid))).ok_or(ApiError::NotPinned)?;
         let name = if pin.options.name.is_empty() { options.name.clone() } else { pin.options.name };
-        let (expire_at, replication) =
-            (pin.options.expire_at.or(options.expire_at), self.factors(&owner, options.replication));
-        (pin.options, pin.depth) =
-            (PinOptions { name, expire_at, replication, pin_update: Some(from.cid()), ..options }, depth);
+        let expire_at = pin.options.expire_at.or(options.expire_at);
+        let replication = self.factors(&owner, options.replication);
+        pin.options = PinOptions { name, expire_at, replication, pin_update: Some(from.cid()), ..options };
+        pin.depth = depth;
         Ok(OperationKind::Pin(pin.into()))
     }
 
@@ -73,16 +73,13 @@ impl ClaimService {
         Ok(pin)
     }
 
-    /// Ends the operator's pin beside those of tenants. `None` while a member of Raft would apply that differently.
-    pub(crate) async fn end_operators_pin(&self, key: PinKey, by: &Caller) -> Result<Option<Pin>, ApiError> {
-        if self.rules().await? == Rules::V1 {
-            return Ok(None);
-        }
+    /// Ends the operator's pin beside those of tenants.
+    pub(crate) async fn end_operators_pin(&self, key: PinKey, by: &Caller) -> Result<Pin, ApiError> {
         let pin = self
             .apply(key, Action::End { owner: Owner::Operator, request: None }, Precondition::None)
             .await?;
         self.pin_service.audit.record_pin(by, "unpin", &pin);
-        Ok(Some(pin))
+        Ok(pin)
     }
 
     /// Submits a pin or an unpin if `by` may make it. `action` is for the audit log.
@@ -119,7 +116,8 @@ impl ClaimService {
         self.pin_service.audit.record_pin(by, action, &pin);
         if is_plain_pin && !pin.allocations.is_empty() && (is_upload || pin.is_claimed || by.tenant.is_some())
         {
-            let (receivers, needed) = (&details.receivers, pin.options.replication.needed());
+            let receivers = &details.receivers;
+            let needed = pin.options.replication.needed();
             let living = if receivers.is_empty() { &self.roster.running() } else { receivers };
             if pin.allocations.iter().filter(|peer| living.contains(peer)).count() < needed {
                 Box::pin(self.ensure_holders(pin.cid, needed, receivers)).await?;
@@ -159,12 +157,12 @@ impl ClaimService {
             (Rejection::AlreadyRecursive { .. }, _) if is_derived().await? => Precondition::None,
             _ => return outcome,
         };
-        let created = pin.created.or_else(|| self.pin_service.arrivals.next(&self.roster));
+        let created = pin.created.or_else(|| self.pin_service.arrivals.next());
         let claim = self.draft(&Owner::Operator, Pin { created, ..(**pin).clone() }).into();
         let admission = Admission::Check(Default::default());
         // A row with a number of its own overwrites no pin that another peer has made meanwhile.
         let may_miss_a_pin = asked.is_upload && !self.roster.is_raft;
-        let has_own_number = may_miss_a_pin && self.tables.require(Capability::ClaimsV3).await.is_ok();
+        let has_own_number = may_miss_a_pin && self.roster.require(Release::V0_7).await.is_ok();
         let request = Some(if has_own_number { cluster_runtime::random() } else { 0 });
         let put = operation(pin.key(), Action::Put { claim, request, admission }, precondition);
         self.submit(Operation { request_id: asked.request_id.clone(), expires_in: asked.expires_in, ..put })
@@ -173,7 +171,8 @@ impl ClaimService {
     }
 
     async fn submit_unless_weaker(&self, by: &Caller, operation: Operation, details: &Details) -> Outcome {
-        let (mut rechecks, defaults) = (0, self.factors(&by.owner(), Default::default()));
+        let mut rechecks = 0;
+        let defaults = self.factors(&by.owner(), Default::default());
         loop {
             // With Raft, this peer may not have applied the pin that the operation would replace.
             if self.roster.is_raft {

@@ -57,14 +57,16 @@ impl MfsService {
         is_admitted: bool,
     ) -> Result<Box<dyn FilesChange>, ApiError> {
         // First, so that a drain either sees this change or refuses it.
-        let (running, staged) = (self.local.changes.clone(), self.local.node()?.stage());
+        let running = self.local.changes.clone();
+        let staged = self.local.node()?.stage();
         if self.claims.roster.is_departing() {
             return Err(impossible(
                 "this peer is leaving the cluster; `cluster-ctl files take` moves its files to another",
             ));
         }
         self.claims.tables.prepare_for_claims().await?;
-        let (tenant, system) = (self.tenant(&owner)?, self.open(owner).await?);
+        let tenant = self.tenant(&owner)?;
+        let system = self.open(owner).await?;
         let at_paths = match &request {
             Some(request) => Some(system.turns_at(&request.paths).lock_owned().await),
             None => None,
@@ -87,15 +89,19 @@ impl MfsService {
 impl Change {
     /// Checks that the file system may have `size` bytes. Returns how many of them must be reserved until it is claimed.
     async fn check_quota(&self, size: u64) -> Result<u64, ApiError> {
-        let (quota, service) = (self.tenant.quota, &self.files.claims);
+        let quota = self.tenant.quota;
+        let service = &self.files.claims;
         if quota.max_bytes.or(quota.max_pins).is_none() {
             return Ok(0);
         }
-        let (owner, system) = (&self.system.owner, self.system.clone());
+        let owner = &self.system.owner;
+        let system = self.system.clone();
         let counted = service.pinset.read(move |store| {
             // A claim is noted before it is made, and until it has ended.
             let noted = || system.root().map(|root| root.claims).unwrap_or_default();
-            let (before, view, mut own) = (noted(), store.snapshot()?, 0);
+            let before = noted();
+            let view = store.snapshot()?;
+            let mut own = 0;
             let ids = [before, noted()].concat();
             for cid in BTreeSet::from_iter(ids.iter().map(|(cid, _)| *cid)) {
                 let mut claims = read::on(&*view, &PinKey::from_cid(&cid), Some(&system.owner))?;
@@ -128,7 +134,8 @@ impl Change {
         durability: Durability,
     ) -> Result<(), ApiError> {
         let Self { files, system, staged, tenant, .. } = self;
-        let (old, service) = (system.root(), &files.claims);
+        let old = system.root();
+        let service = &files.claims;
         let is_new = old.as_ref().map_or_else(|| !is_empty_root(&cid), |old| old.cid != cid);
         if size > MAX_SIZE {
             return Err(impossible("it would be larger than 4 PiB"));

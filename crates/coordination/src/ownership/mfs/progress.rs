@@ -32,11 +32,13 @@ impl Progress {
     pub(super) fn on_look(&mut self, is_settled: bool, problem: Option<String>) {
         let pause = if is_settled { PATIENCE } else { BUSY.min(age(self.changed.max(self.claimed)) / 8) };
         self.lacks_since.take_if(|_| is_settled);
-        (self.problem, self.next_look) = (problem, Some(Instant::now() + pause));
+        self.problem = problem;
+        self.next_look = Some(Instant::now() + pause);
     }
 
     pub(super) fn on_change(&mut self) {
-        (self.changed, self.next_look) = (Some(Instant::now()), None);
+        self.changed = Some(Instant::now());
+        self.next_look = None;
         self.lacks_since = self.lacks_since.or(self.changed);
     }
 

@@ -43,7 +43,8 @@ impl MfsService {
 
     /// Takes the newest whole root that is later than the node's, and logs those that are left. `claimed` has the oldest first.
     async fn recover_from(&self, system: &Arc<System>, claimed: &[ClaimedRoot]) -> Result<(), ApiError> {
-        let (owner, known) = (&system.owner, system.root().map(|root| root.changed));
+        let owner = &system.owner;
+        let known = system.root().map(|root| root.changed);
         // Times mean nothing here if the clock was set back, so a change since the start always wins.
         let may_move = !system.state.lock().is_written;
         for (place, later) in

@@ -39,7 +39,8 @@ impl MfsService {
     async fn look_at(&self, system: Arc<System>) {
         let problem = self.tend(&system).boxed().await.unwrap_or_else(|error| Some(error.to_string()));
         let mut state = system.state.lock();
-        let (is_settled, progress) = (state.is_settled(), &mut state.progress);
+        let is_settled = state.is_settled();
+        let progress = &mut state.progress;
         if let Some(cause) = problem.as_ref().filter(|_| progress.problem.is_none()) {
             tracing::warn!(target: "cluster", tenant = %system.owner, cause, "a file system lacks copies; trying again");
         }
@@ -49,8 +50,10 @@ impl MfsService {
     /// Takes the next step. Returns what holds up the copies.
     async fn tend(&self, system: &Arc<System>) -> Result<Option<String>, ApiError> {
         self.follow_owner(system).await?;
-        let (Some(root), owner) = (system.root(), &system.owner) else { return Ok(None) };
-        let (is_empty, factors) = (is_empty_root(&root.cid), self.claims.factors(owner, Default::default()));
+        let Some(root) = system.root() else { return Ok(None) };
+        let owner = &system.owner;
+        let is_empty = is_empty_root(&root.cid);
+        let factors = self.claims.factors(owner, Default::default());
         let mut kept = Vec::new();
         for id in root.claims.iter().filter(|_| !is_empty) {
             if self.claims.get(owner, *id).await?.is_some() {
@@ -70,7 +73,9 @@ impl MfsService {
         }
         let mut is_settled =
             is_empty || (kept == [root.id()] && system.state.lock().progress.settled == Some(root.changed));
-        let (mut is_copying, mut problem, unchecked) = (false, None, if is_settled { 0 } else { kept.len() });
+        let mut is_copying = false;
+        let mut problem = None;
+        let unchecked = if is_settled { 0 } else { kept.len() };
         for place in (0..unchecked).rev() {
             match self.claims.copies(owner, kept[place]).await? {
                 // One copy may be the minimum. But an absent peer has the last root, and would drop it.
@@ -148,7 +153,8 @@ impl MfsService {
     }
 
     async fn claim(&self, system: &Arc<System>) -> Result<(), ApiError> {
-        let (claims, owner) = (&self.claims, &system.owner);
+        let claims = &self.claims;
+        let owner = &system.owner;
         let is_orphan = !owner.is_operator() && !claims.roster.rows().has::<Tenants>(owner);
         if is_orphan && !*self.sync_status.in_touch().borrow() {
             // The tenant's row may be on its way.
@@ -166,7 +172,8 @@ impl MfsService {
         // The holders so far have most blocks. This peer has all, so it needs no room for them.
         let mut pin =
             Pin { allocations: claims.holders_for_successor(&root.claims[0].0).await?, ..Pin::new(root.cid) };
-        let (local, source) = (claims.roster.local, Source::Mfs(claims.roster.local));
+        let local = claims.roster.local;
+        let source = Source::Mfs(claims.roster.local);
         if pin.allocations.is_empty() && claims.roster.may_hold()(&local) && !claims.roster.is_departing() {
             pin.allocations.push(local);
         }

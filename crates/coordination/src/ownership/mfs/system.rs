@@ -74,8 +74,11 @@ impl Root {
     }
 
     pub(super) fn decode(KeptRoot { cid, note }: &KeptRoot) -> Option<Self> {
-        let (mut note, mut claims) = (RowReader::new(note, 1)?, Vec::new());
-        let (size, changed, owner_since) = (note.int()?, UnixMillis(note.int()?), UnixMillis(note.int()?));
+        let mut note = RowReader::new(note, 1)?;
+        let mut claims = Vec::new();
+        let size = note.int()?;
+        let changed = UnixMillis(note.int()?);
+        let owner_since = UnixMillis(note.int()?);
         while !note.is_empty() {
             claims.push((note.bytes()?.try_into().ok()?, note.int()?));
         }
@@ -134,7 +137,8 @@ impl MfsService {
         }
         staged.set(system.owner.as_str().to_owned(), root.as_ref().map(Root::encode), durability).await?;
         let mut state = system.state.lock();
-        (state.root, state.is_unsure) = (root, durability == Durability::Lazy);
+        state.root = root;
+        state.is_unsure = durability == Durability::Lazy;
         Ok(())
     }
 
@@ -144,8 +148,11 @@ impl MfsService {
         system: &Arc<System>,
         edit: impl FnOnce(&mut Option<Root>),
     ) -> Result<Option<Root>, ApiError> {
-        let (this, system, turn) = (self.clone(), system.clone(), system.turn().await);
-        let (mut root, staged) = (system.root(), self.local.node()?.stage());
+        let turn = system.turn().await;
+        let this = self.clone();
+        let system = system.clone();
+        let mut root = system.root();
+        let staged = self.local.node()?.stage();
         edit(&mut root);
         let stored = cluster_runtime::spawn(async move {
             let _turn = turn;

@@ -106,8 +106,8 @@ impl MfsService {
         };
         let is_copied = || {
             let state = system.state.lock();
-            let (progress, claims) =
-                (&state.progress, state.root.as_ref().map_or(&[][..], |root| &root.claims));
+            let progress = &state.progress;
+            let claims = state.root.as_ref().map_or(&[][..], |root| &root.claims);
             let is_stuck = progress.problem.is_some() && claims.iter().any(|(_, changed)| *changed >= taken);
             state.is_settled() || is_stuck || claims.first().is_some_and(|(_, changed)| *changed > taken)
         };

@@ -9,7 +9,6 @@ use crate::{
 };
 use cluster_core::{
     PeerId, UnixMillis,
-    capability::Capability,
     claims::Owner,
     claims::read,
     inventory::StateKind,
@@ -71,7 +70,6 @@ async fn write_removal(
     owner: &Owner,
     was_suspended: Option<bool>,
 ) -> Result<(), ApiError> {
-    let is_removal_final = sync_status.tables.require(Capability::ClaimsV2).await.is_ok();
     let has_data = sync_status.pinset.usage(owner.clone(), 0).await?.pins > 0;
     let removed_at = sync_status.roster.removal_time().max(after_last_end(sync_status, owner).await?);
     let write = |known: &Rows| {
@@ -79,8 +77,11 @@ async fn write_removal(
         let tenant =
             if is_orphan { Tenant { created: now(), ..Tenant::default() } } else { existing(known, owner)? };
         let is_suspended = was_suspended.unwrap_or(tenant.is_suspended);
-        let removed =
-            Tenant { removed: Some(removed_at), is_removal_final, ..with_suspension(&tenant, is_suspended) };
+        let removed = Tenant {
+            removed: Some(removed_at),
+            is_removal_final: true,
+            ..with_suspension(&tenant, is_suspended)
+        };
         let tokens = known.list::<Tokens>().filter(|(_, grant)| grant.tenant.as_ref() == Some(owner));
         let revocations = tokens.map(|(key, _)| Write::delete::<Tokens>(&key));
         Ok(revocations.chain([Write::put::<Tenants>(owner, &removed)]).collect())
@@ -110,7 +111,8 @@ async fn require_empty(
     told: Option<&[PeerId]>,
 ) -> Result<(), ApiError> {
     let SyncStatus { roster, pinset, tables, .. } = sync_status;
-    let (states, id) = (LocalStates::of_writers(sync_status).await, owner.as_str());
+    let states = LocalStates::of_writers(sync_status).await;
+    let id = owner.as_str();
     let is_synced = tables.sync_rows().await.is_ok();
     let on_a_peer = |what: &str, has: &dyn Fn(&LocalState) -> bool| {
         let (peer, _) = states.answered.iter().find(|(_, state)| has(state))?;
@@ -140,8 +142,7 @@ async fn require_empty(
             }
             StateKind::MfsRoots => on_a_peer("it has files (MFS)", &|state| {
                 state.fresh_roots.iter().any(|root| root.owner == id)
-            })
-            .or_else(|| on_a_peer("it may have new files", &|state| state.has_unlisted_content)),
+            }),
             StateKind::GuardedTables => {
                 let owner = owner.clone();
                 let names = pinset.view(move |view| naming::read::labels(view, &owner));

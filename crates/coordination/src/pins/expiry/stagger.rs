@@ -80,7 +80,8 @@ mod tests {
         waits.sort_by_key(|(wait, _)| *wait);
         assert_eq!(waits[0].0, Duration::ZERO);
         for pair in waits.windows(2) {
-            let (before, after) = (pair[0], pair[1]);
+            let before = pair[0];
+            let after = pair[1];
             let expected = if ours.contains(&before.1) { delay.ours } else { delay.other };
             assert_eq!(after.0 - before.0, expected);
         }

@@ -1,7 +1,6 @@
 //! Gives each request for a pin a time of its own, in the order of arrival
 //! (reference/pinning-service-api.md#the-time-of-creation).
 
-use crate::roster::Roster;
 use cluster_core::metric::UnixNanos;
 use parking_lot::Mutex;
 
@@ -13,12 +12,8 @@ const SECOND: i64 = 1000 * MILLISECOND;
 pub(crate) struct Arrivals(Mutex<Option<i64>>);
 
 impl Arrivals {
-    /// Returns the time for a request that arrives now. There is none while a member of Raft may be too old to keep it:
-    /// that one would store other bytes than the rest.
-    pub(crate) fn next(&self, roster: &Roster) -> Option<UnixNanos> {
-        if self.0.lock().is_none() && roster.outdated_member().is_some() {
-            return None;
-        }
+    /// Returns the time for a request that arrives now.
+    pub(crate) fn next(&self) -> Option<UnixNanos> {
         let mut last = self.0.lock();
         let now = cluster_runtime::since_1970().as_nanos().try_into().ok()?;
         *last = Some(after(last.unwrap_or(0), now));

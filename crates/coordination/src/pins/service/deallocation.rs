@@ -22,7 +22,8 @@ const ATTEMPTS: usize = 5;
 impl PinService {
     /// Reallocates each pin of `peer`. A pin stays with it only if no other peer holds it or can take it.
     pub(crate) async fn take_pins_from(&self, peer: PeerId) -> Result<(), ApiError> {
-        let (mut after, mut short) = (None, 0_u64);
+        let mut after = None;
+        let mut short = 0_u64;
         loop {
             let keys = self.pinset.indexed(peer_prefix(&peer), after, PAGE).await?;
             let Some(last) = keys.last().cloned() else { break };

@@ -60,7 +60,8 @@ impl PinService {
         let turn = asked.fetch_add(1, SeqCst);
         let mut last = last.lock().await;
         if last.0 <= turn {
-            let (covered, departing) = (asked.load(SeqCst), roster.departing());
+            let covered = asked.load(SeqCst);
+            let departing = roster.departing();
             let mut writers = roster.present();
             writers
                 .retain(|peer| *peer != roster.local && !departing.contains(peer) && roster.is_writer(peer));

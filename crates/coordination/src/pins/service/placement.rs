@@ -78,7 +78,8 @@ impl PinService {
 
     /// Adds the holders of `current` that are to stay to `ranked`, and puts first those that are to go last.
     async fn rank_holders(&self, current: &Pin, request: &PinOptions, ranked: &mut Vec<PeerId>) {
-        let (named, factors) = (&request.user_allocations, self.factors(request));
+        let named = &request.user_allocations;
+        let factors = self.factors(request);
         let mut holders =
             if current.is_everywhere() { self.roster.running() } else { current.allocations.clone() };
         holders.retain(self.roster.may_hold());

@@ -54,7 +54,8 @@ impl Reservations {
         owner: Owner,
         quota: Quota,
     ) -> Box<dyn Reservation> {
-        let (upload, mut uploads) = (Arc::new(owner.clone()), self.uploads.lock());
+        let upload = Arc::new(owner.clone());
+        let mut uploads = self.uploads.lock();
         uploads.retain(|other| other.strong_count() > 0);
         uploads.push(Arc::downgrade(&upload));
         Box::new(Reserved {
@@ -91,7 +92,8 @@ impl Reservation for Reserved {
                 *reserved -= std::mem::take(&mut self.bytes);
                 return Err(refusal.into());
             }
-            (*reserved, self.bytes) = (*reserved + bytes, self.bytes + bytes);
+            *reserved += bytes;
+            self.bytes += bytes;
             Ok(())
         })
     }

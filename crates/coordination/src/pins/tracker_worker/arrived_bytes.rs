@@ -25,8 +25,10 @@ impl Tools {
         while !matches!(progress(), PinProgress { blocks: 1.., bytes: None, .. }) {
             sleep(POLL).await;
         }
-        let (mut walk, mut seen, hasher, mut bytes) =
-            (walk_of(root, depth), HashSet::new(), RandomState::new(), 0);
+        let mut walk = walk_of(root, depth);
+        let mut seen = HashSet::new();
+        let hasher = RandomState::new();
+        let mut bytes = 0;
         while let Some(cid) = walk.next() {
             // Inlined and repeated blocks come without a wait.
             tokio::task::consume_budget().await;

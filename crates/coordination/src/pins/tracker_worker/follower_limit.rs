@@ -60,10 +60,8 @@ impl Tools {
         sink: ProgressSink,
         mut lease: Lease,
     ) -> Result<(), IpfsError> {
-        let (row, depth) = (
-            self.store.snapshot().and_then(|view| read::tracker_row(&*view, key)).ok().flatten(),
-            request.depth,
-        );
+        let row = self.store.snapshot().and_then(|view| read::tracker_row(&*view, key)).ok().flatten();
+        let depth = request.depth;
         let (size, was_refused) = row.map_or((0, false), |row| (row.size, says_no_room(&row.error)));
         // A missing root measures 1.
         let stated =
@@ -76,11 +74,14 @@ impl Tools {
             .flatten()
             .unwrap_or_default();
         // Of a pin whose size is not known, at most `shared` bytes are stored already.
-        let (mut counted, mut counted_new, mut shared) = (size, None, 0);
+        let mut counted = size;
+        let mut counted_new = None;
+        let mut shared = 0;
         if was_refused {
             counted = lease.reserve(size).then_some(0).ok_or(IpfsError::OverFollowerLimit)?;
         } else if let Some(planned) = share.planned.get(key) {
-            (counted, counted_new) = (*planned, Some(*planned));
+            counted = *planned;
+            counted_new = Some(*planned);
         } else if size == 0 {
             let whole = stated().await.unwrap_or(0);
             counted = self.informers.budget.take_uploaded(whole);
@@ -88,7 +89,8 @@ impl Tools {
             let is_version = request.update_from.is_some() || (1..whole).contains(&counted);
             let may_share = share.bytes > SMALL_PIN && depth != PinDepth::DIRECT;
             if may_share && (is_version || self.ipfs.new_bytes(key.cid()).await.is_some()) {
-                (counted_new, shared) = (Some(0), share.bytes);
+                counted_new = Some(0);
+                shared = share.bytes;
             }
         }
         // Kubo does not say which blocks it has fetched.
@@ -105,7 +107,8 @@ impl Tools {
             fetched: 0,
             grown: 0,
         };
-        let (meter, (abort, registration)) = (Arc::new(Mutex::new(meter)), AbortHandle::new_pair());
+        let meter = Arc::new(Mutex::new(meter));
+        let (abort, registration) = AbortHandle::new_pair();
         let growing = meter.clone();
         let sink = Arc::new(move |progress: PinProgress| {
             if !growing.lock().on_progress(&progress) {

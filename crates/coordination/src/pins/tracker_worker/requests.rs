@@ -115,7 +115,9 @@ impl Tools {
         failed: Option<Box<TrackerRow>>,
         in_flight: &InFlight,
     ) -> Result<JobResult, IpfsError> {
-        let (key, depth, is_claimed) = (&job.key, request.pin.depth, request.is_claimed);
+        let key = &job.key;
+        let depth = request.pin.depth;
+        let is_claimed = request.is_claimed;
         self.claim_unless_pinned(key).await?;
         if failed.as_ref().is_some_and(|row| row.is_damaged) {
             self.ipfs.repair(key.cid(), depth).await?;
@@ -130,8 +132,12 @@ impl Tools {
         {
             self.unpin(key).await?;
         }
-        let (last, is_large) = (Arc::new(Mutex::new(None)), is_claimed.then(|| Arc::new(Notify::new())));
-        let (started, shown, seen, grown) = (job.clone(), in_flight.clone(), last.clone(), is_large.clone());
+        let last = Arc::new(Mutex::new(None));
+        let is_large = is_claimed.then(|| Arc::new(Notify::new()));
+        let started = job.clone();
+        let shown = in_flight.clone();
+        let seen = last.clone();
+        let grown = is_large.clone();
         let sink = Arc::new(move |progress: PinProgress| {
             let mut seen = seen.lock();
             let request = seen.get_or_insert_with(|| running(&started));

@@ -24,7 +24,8 @@ impl NameService {
         tenant: Option<Owner>,
         retry: Option<&str>,
     ) -> Vec<CertificateState> {
-        let (own, rows) = (self.topic_rpc.ask_self(CERTIFICATE_STATES, json!(retry)), self.roster.rows());
+        let own = self.topic_rpc.ask_self(CERTIFICATE_STATES, json!(retry));
+        let rows = self.roster.rows();
         // Peers share certificates and failures, so one with HTTPS need not wait for the others.
         let asks_others = retry.is_some() || (own.is_none() && rows.keys::<Domains>().next().is_some());
         let others =

@@ -31,8 +31,8 @@ impl NameService {
     }
 
     pub(super) fn domains_by_key(&self) -> DomainsByKey {
-        let (mut all, mut states) =
-            (DomainsByKey::new(), by_name(self.topic_rpc.ask_self(CERTIFICATE_STATES, Default::default())));
+        let mut all = DomainsByKey::new();
+        let mut states = by_name(self.topic_rpc.ask_self(CERTIFICATE_STATES, Default::default()));
         for (domain, to) in self.roster.rows().list::<Domains>() {
             let error = states.remove(&domain).map(|state| state.error).filter(|error| !error.is_empty());
             all.entry(to.key).or_default().push((domain, to, error));
@@ -48,7 +48,8 @@ impl NameService {
     ) -> Result<DomainReport, ApiError> {
         const WHAT: &str = "add the domain";
         self.catch_up().await?;
-        let (name, resolver) = (self.existing(&meant).await?, &self.records.resolver);
+        let name = self.existing(&meant).await?;
+        let resolver = &self.records.resolver;
         let Some((key, parsed)) = name.key.zip(domain.parse::<Domain>().ok()) else {
             return impossible(WHAT, "that takes a published name and a valid domain");
         };

@@ -97,10 +97,8 @@ impl NameService {
         let unresolved = |cause: String| IpfsError::Unresolved { cause };
         let path = name.label.as_str().trim_start_matches("/ipns/");
         let (first, below) = path.split_once('/').unwrap_or((path, ""));
-        let (first, passed) = (
-            first.parse::<IpnsName>().map_err(|error| unresolved(error.to_string()))?,
-            &Mutex::new(Vec::new()),
-        );
+        let first = first.parse::<IpnsName>().map_err(|error| unresolved(error.to_string()))?;
+        let passed = &Mutex::new(Vec::new());
         let find = |key| async move {
             let record = self.records.find(key, LOOKUP_LIMIT).await.ok_or(NameError::NoRecord(key))?;
             passed.lock().push(record.clone());
@@ -188,8 +186,8 @@ impl NameService {
             let time = name.next_time(now());
             let version = Version { sequence, time, cid, claim, restores: None, by: String::new() };
             let records = records.iter().map(|record| (record.name(), record.bytes().to_vec())).collect();
-            (name.found, name.problem) =
-                (name.found.take().max(Some(Found { version, records })), (time, String::new()));
+            name.found = name.found.take().max(Some(Found { version, records }));
+            name.problem = (time, String::new());
             Ok(())
         };
         Ok(self.change(name, &note).await?.0)
@@ -230,7 +228,8 @@ impl NameService {
     async fn keep_records(&self, name: &Name, records: &[IpnsRecord]) -> Result<(), ApiError> {
         for record in records {
             // `name rm` may have deleted a later record while this one's content was fetched.
-            let (key, sequence) = (record.name(), record.sequence());
+            let key = record.name();
+            let sequence = record.sequence();
             if self.records.stored(key).await?.is_none()
                 && self.pinset.view(move |view| read::had_later_record(view, &key, sequence)).await?
             {

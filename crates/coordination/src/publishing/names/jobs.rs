@@ -82,11 +82,13 @@ impl NameService {
     }
 
     async fn renew_due(&self) -> Result<usize, ApiError> {
-        let (this, is_first, is_in_touch) =
-            (self.clone(), self.tables.is_first_writer(), *self.sync_status.in_touch().borrow());
+        let this = self.clone();
+        let is_first = self.tables.is_first_writer();
+        let is_in_touch = *self.sync_status.in_touch().borrow();
         let read = self.pinset.view(move |view| {
-            let (mut rows, mut due, mut lapsing) =
-                (List::Renewals.before(view, now())?, BTreeSet::new(), (0, String::new()));
+            let mut rows = List::Renewals.before(view, now())?;
+            let mut due = BTreeSet::new();
+            let mut lapsing = (0, String::new());
             for key in this.records.lapsing_on_the_network() {
                 rows.extend(List::Publishing.under(view, &key.to_bytes())?);
             }
@@ -120,7 +122,8 @@ impl NameService {
         if !self.tables.is_first_writer() {
             return Ok(0);
         }
-        let (state, until) = (self.state.clone(), now());
+        let state = self.state.clone();
+        let until = now();
         let read = self.pinset.view(move |view| {
             let mut lookups = index::lookups(view, since, until)?;
             for key in read::changed_records(view, &mut watch)? {

@@ -46,10 +46,13 @@ impl NameService {
             return impossible(WHAT, format!("{label} exists"));
         }
         let mut new = old.clone();
-        (new.label, new.life.since) = (label, old.next_time(now()));
+        new.label = label;
+        new.life.since = old.next_time(now());
         if let Some(removed) = self.reread(&new).await? {
             let time = removed.next_time(new.life.since);
-            (new.life.since, new.settings.changed, new.problem.0) = (time, time, time);
+            new.life.since = time;
+            new.settings.changed = time;
+            new.problem.0 = time;
             new.merge(removed);
         }
         if new.claims() != old.claims() {

@@ -148,7 +148,8 @@ impl NameService {
                     tenant: Some(name.owner.clone()).filter(|owner| !owner.is_operator()),
                     ..by.clone()
                 };
-                let (pin, beside) = (self.pin_options(name)?, name.current().map(|current| current.cid));
+                let pin = self.pin_options(name)?;
+                let beside = name.current().map(|current| current.cid);
                 let request = AddRequest { pin, no_pin: true, is_version: true, beside, by, ..*request };
                 match self
                     .adding
@@ -232,7 +233,8 @@ impl NameService {
             if !is_current || !is_kept_alike || !is_served || name.is_overtaken() || name.settings != settings
             {
                 let by = by.name.as_deref().unwrap_or_default().to_owned();
-                let (sequence, time) = (edit.sequence.unwrap_or(next_sequence(name)?), name.next_time(now()));
+                let sequence = edit.sequence.unwrap_or(next_sequence(name)?);
+                let time = name.next_time(now());
                 name.versions.insert(Version { sequence, time, cid, claim: request, restores, by }, false);
                 name.problem = (time, String::new());
             }
@@ -287,8 +289,10 @@ impl NameService {
     }
 
     async fn wait_for_copies(&self, name: &Name, claim: ClaimId) -> Result<(), ApiError> {
-        let (began, mut claimed, mut stuck, mut enough) =
-            (Instant::now(), Instant::now(), Duration::ZERO, None);
+        let began = Instant::now();
+        let mut claimed = Instant::now();
+        let mut stuck = Duration::ZERO;
+        let mut enough = None;
         loop {
             let asked = Instant::now();
             sleep((began.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_secs(1))).await;

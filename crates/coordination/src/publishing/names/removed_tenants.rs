@@ -52,10 +52,7 @@ impl NameService {
     }
 
     async fn purge(&self, name: Name) -> Result<(), ApiError> {
-        // A peer of 0.4.0 gives no random IDs, and may have made a new tenant with this one.
-        let is_sure = name.owner.as_str() != name.owner.to_string()
-            || (self.sync_status.has_heard_all().await && self.tables.sync_rows().await.is_ok());
-        let Some(removed) = self.claims.settings(&name.owner).removed.filter(|_| is_sure) else {
+        let Some(removed) = self.claims.settings(&name.owner).removed else {
             return Ok(());
         };
         if !keeps_key(&name, removed, self.roster.expiry_time()) {

@@ -34,8 +34,9 @@ impl NameService {
         &self,
         owner: Option<Owner>,
     ) -> BoxStream<'static, Result<Vec<NameReport>, ApiError>> {
-        let (this, domains, mut cursor) =
-            (self.clone(), self.domains_by_key(), read::names_of(owner.as_ref()));
+        let this = self.clone();
+        let domains = self.domains_by_key();
+        let mut cursor = read::names_of(owner.as_ref());
         pages::stream(move || {
             if cursor.is_done() {
                 return Ok(None);
@@ -66,7 +67,9 @@ impl NameService {
         domains: &DomainsByKey,
     ) -> Result<NameReport, ApiError> {
         let record = stored_record(view, &name)?;
-        let (address, mut called, mut sizes) = (address(&name), name.label.to_string(), BTreeMap::new());
+        let address = address(&name);
+        let mut called = name.label.to_string();
+        let mut sizes = BTreeMap::new();
         for (cid, request) in name.claims() {
             let own = claims::read::on(view, &PinKey::from_cid(&cid), Some(&name.owner))?;
             let Some(claim) = own.iter().find(|claim| claim.request == request) else { continue };

@@ -117,7 +117,9 @@ impl NameService {
                 removed.remove(now());
             }
             let time = removed.next_time(now());
-            (name.life.since, name.settings.changed, name.problem.0) = (time, time, time);
+            name.life.since = time;
+            name.settings.changed = time;
+            name.problem.0 = time;
             name.merge(removed);
         }
         Ok(name)
@@ -125,9 +127,11 @@ impl NameService {
 
     /// Changes the settings in memory.
     pub(super) fn apply(&self, edit: &NameEdit, name: &mut Name) -> Result<(), ApiError> {
-        let (mut new, NameEdit { keep, lifetime, ttl, pin, .. }) = (name.settings.clone(), edit.clone());
-        (new.keep, new.lifetime, new.ttl) =
-            (keep.unwrap_or(new.keep), lifetime.unwrap_or(new.lifetime), ttl.unwrap_or(new.ttl));
+        let mut new = name.settings.clone();
+        let NameEdit { keep, lifetime, ttl, pin, .. } = edit.clone();
+        new.keep = keep.unwrap_or(new.keep);
+        new.lifetime = lifetime.unwrap_or(new.lifetime);
+        new.ttl = ttl.unwrap_or(new.ttl);
         let given_or = |given, kept| if given == 0 { kept } else { given };
         new.replication = (
             given_or(pin.replication.min, new.replication.0),
@@ -236,8 +240,8 @@ impl NameService {
                 .any(|it| it.owner != name.owner && !self.is_removed(&it.owner) && !it.claims().is_empty());
             return if is_needed { Ok(Vec::new()) } else { self.records.deletion(key).await };
         };
-        let (until, ttl) =
-            (now().plus(name.settings.lifetime), name.settings.ttl.min(name.settings.lifetime));
+        let until = now().plus(name.settings.lifetime);
+        let ttl = name.settings.ttl.min(name.settings.lifetime);
         match key_file::signer(secret)
             .ok()
             .and_then(|key| IpnsRecord::issue(&*key, &version.cid, version.sequence, until, ttl))

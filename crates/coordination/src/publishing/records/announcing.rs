@@ -42,7 +42,8 @@ struct Attempt {
 impl RecordService {
     /// Has the peers announce the record of a key now. Returns what the user should know.
     pub(crate) async fn announce(&self, key: PeerId) -> Option<String> {
-        let (roster, question) = (&self.roster, &PeerQuery::AnnounceRecord(key.to_string()));
+        let roster = &self.roster;
+        let question = &PeerQuery::AnnounceRecord(key.to_string());
         let ask = |peer| async move {
             let patience = if roster.state(&peer).is_stalled() { PATIENCE / 10 } else { PATIENCE };
             match timeout(patience, question.ask::<Option<String>>(roster.local, &*roster.calls(peer))).await
@@ -90,7 +91,8 @@ impl RecordService {
         if self.routing.is_none() {
             return Ok(0);
         }
-        let (Announced { attempts, watch }, failure) = (&self.announced, &Mutex::new(None));
+        let Announced { attempts, watch } = &self.announced;
+        let failure = &Mutex::new(None);
         let mut seen = std::mem::take(&mut *watch.lock());
         let (mut keys, seen) =
             self.pinset.view(|view| Ok((read::changed_records(view, &mut seen)?, seen))).await?;
@@ -119,7 +121,8 @@ impl RecordService {
 
     /// Lists the keys of which [`RecordService::lapses_on_the_network`] is true.
     pub(crate) fn lapsing_on_the_network(&self) -> Vec<PeerId> {
-        let (attempts, now) = (self.announced.attempts.lock(), now());
+        let attempts = self.announced.attempts.lock();
+        let now = now();
         attempts
             .iter()
             .filter(|(_, last)| last.lapses.is_some_and(|at| at <= now))

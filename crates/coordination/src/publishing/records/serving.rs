@@ -17,7 +17,8 @@ use crate::pins::service::PinService;
 impl RecordService {
     /// Like [`RecordService::keep_alive`], for a followed record whose content has its copies.
     pub(crate) async fn serve(&self, whole: &IpnsRecord) -> Result<(), ApiError> {
-        let (until, bytes) = (now().plus(LEASE), whole.bytes().to_vec());
+        let until = now().plus(LEASE);
+        let bytes = whole.bytes().to_vec();
         self.store(self.writes(whole, until, |_| bytes.clone()).await?).await?;
         let Some((newest, row)) = self.stored(whole.name()).await? else { return Ok(()) };
         // Visitors who get a newer version already must not go back.

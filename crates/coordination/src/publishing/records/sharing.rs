@@ -23,10 +23,12 @@ impl RecordService {
     /// Stores a record durably, and passes it on. A new key is refused once this peer has taken `limit` keys. None is dropped
     /// for it, or a flood of records would take the operator's sites down.
     pub(super) async fn accept(&self, record: IpnsRecord, limit: usize) -> Result<(), KeepError> {
-        let (key, local, writing) =
-            (record.name(), self.roster.local, self.outbox.clone().lock_owned().await);
+        let key = record.name();
+        let local = self.roster.local;
+        let writing = self.outbox.clone().lock_owned().await;
         let accepted = self.pinset.read(move |store| {
-            let (_writing, view) = (writing, store.snapshot()?);
+            let _writing = writing;
+            let view = store.snapshot()?;
             let known = newest_valid(&*view, key)?;
             if known.as_ref().is_some_and(|known| *known != record && !record.is_newer_than(known)) {
                 return Ok(Err(KeepError::Outdated));
@@ -49,12 +51,8 @@ impl RecordService {
 
     /// Passes on the records of the outbox. Returns their number.
     pub(crate) async fn flush_outbox(&self) -> Result<usize, ApiError> {
-        // During an upgrade, a silent member of Raft may return with a release that knows no such rows.
-        let is_new =
-            |member| self.roster.has(&member, cluster_core::capability::Capability::Names) == Some(true);
-        let may_share = !self.roster.is_raft || self.roster.members().into_iter().all(is_new);
         let keys = self.pinset.read(|store| Ok(outbox::keys(store)?)).await?;
-        for key in keys.iter().filter(|_| may_share) {
+        for key in &keys {
             self.pass_on(*key).await?;
         }
         Ok(keys.len())

@@ -145,7 +145,8 @@ mod tests {
 
     #[test]
     fn on_one_machine_the_loopback_address_is_the_first() {
-        let (near, far) = ("/ip4/127.0.0.1/tcp/4002", "/ip4/192.168.1.5/tcp/4002");
+        let near = "/ip4/127.0.0.1/tcp/4002";
+        let far = "/ip4/192.168.1.5/tcp/4002";
         let ours = ["/ip4/127.0.0.1/tcp/4001", "/ip4/192.168.1.5/tcp/4001"];
         assert_eq!(sorted(&[RELAY, far, near], &ours), [near, far, RELAY]);
         // Both daemons listen on loopback only.

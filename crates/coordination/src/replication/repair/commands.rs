@@ -61,8 +61,8 @@ impl RepairService {
         let stays = |peer: &PeerId| situation.peers.get(peer).is_some_and(|seen| !seen.is_leaving);
         let balance = Balance::new(self.spaces(answers), stays);
         if balance.held().len() < 2 {
-            let cause = "that takes two running, trusted peers of version 0.3.0 or later that do not drain"
-                .to_owned();
+            let cause =
+                "that takes two running, trusted peers that neither drain nor run Go IPFS Cluster".to_owned();
             return Err(ApiError::Impossible { what: "rebalance", cause });
         }
         Ok(balance)
@@ -71,10 +71,12 @@ impl RepairService {
     pub(super) async fn simulate_rebalance(&self) -> Result<RebalancePlan, ApiError> {
         self.require_overview("rebalance").await?;
         let (counters, situation, answers) = self.once_measured().await?;
-        let (mut balance, mut plan) = (self.begin_balance(&situation, &answers)?, RebalancePlan::default());
+        let mut balance = self.begin_balance(&situation, &answers)?;
+        let mut plan = RebalancePlan::default();
         let spaces = self.spaces(&answers);
         // Nothing moves, so a later pass would come across the same copies again.
-        let (hasher, mut moved) = (RandomState::new(), HashSet::new());
+        let hasher = RandomState::new();
+        let mut moved = HashSet::new();
         while let Some((giver, after)) = balance.place() {
             let (keys, last) =
                 self.page(PageRequest { source: Source::Allocated(giver), after, limit: PAGE }).await?;
@@ -89,8 +91,8 @@ impl RepairService {
             for found in &surveyed {
                 let Some(taker) = balance.offer(found) else { continue };
                 moved.insert(name(&found.pin.key()));
-                (plan.copies, plan.bytes) =
-                    (plan.copies + 1, plan.bytes.saturating_add(found.size_on(&taker)));
+                plan.copies += 1;
+                plan.bytes = plan.bytes.saturating_add(found.size_on(&taker));
             }
             balance.advance(last);
         }

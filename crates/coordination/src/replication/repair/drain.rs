@@ -54,7 +54,8 @@ impl RepairService {
         let Some(members) = &self.members else { return Ok(()) };
         // Raft must keep its majority when the draining peers are switched off.
         for leaving in self.roster.leaving() {
-            let (voters, staying) = (self.roster.voters(), self.staying_voters());
+            let voters = self.roster.voters();
+            let staying = self.staying_voters();
             if voters.contains(&leaving) && staying > 0 && 2 * staying <= voters.len() {
                 self.tables.set::<VoteSuspended>(leaving, true).await?;
                 members.change(MemberChange::Demote(leaving)).await?;
@@ -96,12 +97,14 @@ impl RepairService {
             *other != peer && situation.peers.get(other).is_some_and(|seen| !seen.is_leaving)
         };
         sets.retain(|(set, _)| set.peers.contains(&peer));
-        let (mut short, mut factor) = (0, 0);
+        let mut short = 0;
+        let mut factor = 0;
         let mut short_sets = Vec::new();
         for (set, count) in &sets {
             let staying = set.peers.iter().filter(|other| stays(other)).count();
             if staying + takers.keys().filter(|taker| !set.peers.contains(taker)).count() < set.min {
-                (short, factor) = (short + count, factor.max(set.min));
+                short += count;
+                factor = factor.max(set.min);
                 short_sets.push(set.clone());
             }
         }
@@ -195,7 +198,8 @@ impl RepairService {
         self.require_known(&situation, peer)?;
         let planner = situation.planner();
         let answers = self.ask(&situation, |other| *other == peer || Some(*other) == planner).await;
-        let (progress, answer) = (self.progress_in(&situation, &answers), answers.get(&peer));
+        let progress = self.progress_in(&situation, &answers);
+        let answer = answers.get(&peer);
         let holdings = answer.and_then(|answer| answer.holdings.as_ref());
         let is_draining = self.roster.rows().has::<Drains>(&peer);
 

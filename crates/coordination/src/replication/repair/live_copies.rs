@@ -40,7 +40,8 @@ impl Living {
     }
 
     pub(super) fn judge(&self, set: &HolderSet, lacking: &[PeerId], surplus: &[PeerId]) -> Copies {
-        let (allocated, wanted) = (self.copies(set, lacking), set.peers.len().clamp(set.min, set.max));
+        let allocated = self.copies(set, lacking);
+        let wanted = set.peers.len().clamp(set.min, set.max);
         let with_surplus = HolderSet { peers: [&set.peers, surplus].concat(), ..*set };
         // Surplus copies beyond the factor are about to go.
         let surplus = self.copies(&with_surplus, lacking).min(wanted).saturating_sub(allocated);

@@ -44,8 +44,8 @@ impl RepairService {
     /// Runs the planner's job.
     pub fn plan(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let (planner, (counters, counted, versions)) =
-                (Planner::new(self.config.clone()), Default::default());
+            let planner = Planner::new(self.config.clone());
+            let (counters, counted, versions) = Default::default();
             let mut worker =
                 Worker { repairs: self, planner, role: Role::StandsBy, counters, counted, versions };
             let mut pause = DELAYS.max;
@@ -110,7 +110,8 @@ impl Worker {
             repairs.informers.report(|report| report.offer(None));
             return Ok(None);
         }
-        let (batch, began) = (repairs.pinset.newest_batch(), Instant::now());
+        let batch = repairs.pinset.newest_batch();
+        let began = Instant::now();
         if self.counted.is_none_or(|(counted, until)| counted != batch && began >= until) {
             self.counters = repairs.counters().await?;
             self.counted =
@@ -159,8 +160,9 @@ impl Worker {
         situation: &Situation,
     ) -> Result<(), ApiError> {
         let surveyed: HashMap<_, _> = surveyed.iter().map(|found| (found.pin.key(), found)).collect();
-        let (repairs, mut changed, mut guarded) =
-            (self.repairs.clone(), Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        let repairs = self.repairs.clone();
+        let mut changed = Vec::new();
+        let mut guarded = BTreeMap::<_, Vec<_>>::new();
         for Repair { key, allocations } in changes {
             let (Some(found), Some(etag)) = (surveyed.get(&key), self.versions.get(&key)) else { continue };
             let is_foreign = |peer| situation.peers.get(peer).is_some_and(|seen| seen.is_foreign);
@@ -171,7 +173,7 @@ impl Worker {
             }
             .push((Pin { allocations: allocations.clone(), ..found.pin.clone() }, *etag));
         }
-        // Go peers and older releases unpin at once, so the planner applies the release rule in their place.
+        // Go peers unpin at once, so the planner applies the release rule in their place.
         for (peer, pins) in guarded {
             let mut questions = Questions::new();
             for (pin, _) in &pins {
@@ -194,8 +196,8 @@ impl Worker {
         let pin_service = &repairs.pin_service;
         let submit =
             |(pin, etag): (Pin, Etag)| async move { (pin.key(), pin_service.repair(pin, etag).await) };
-        let (mut results, mut failure) =
-            (stream::iter(changed).map(submit).buffer_unordered(SUBMITTED_AT_ONCE), Ok(()));
+        let mut results = stream::iter(changed).map(submit).buffer_unordered(SUBMITTED_AT_ONCE);
+        let mut failure = Ok(());
         while let Some((key, result)) = results.next().await {
             let Err(error) = result else { continue };
             self.planner.on_refused(steady_now(), &key);
@@ -223,7 +225,9 @@ impl Worker {
         for stuck in
             now.stuck.iter().filter(|stuck| before.stuck.iter().all(|old| old.obstacle != stuck.obstacle))
         {
-            let (pins, example, cause) = (stuck.pins, stuck.example, stuck.obstacle.explanation());
+            let pins = stuck.pins;
+            let example = stuck.example;
+            let cause = stuck.obstacle.explanation();
             tracing::warn!(target: "planner", pins, %example, cause, "cannot give some pins the copies that they should have");
         }
     }

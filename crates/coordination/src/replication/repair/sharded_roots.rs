@@ -131,7 +131,7 @@ impl ShardedRoots {
     pub(super) fn add_to(&self, census: &mut Census) {
         self.weakest.iter().for_each(|weakest| count(census, *weakest));
         let is_arriving = |(pin, own): &&(Pin, Census)| {
-            own.no_copy() > 0 && pin.reference.is_none() && super::content_health::is_new(pin)
+            own.no_copy() > 0 && pin.reference.is_none() && super::incomplete_copies::is_new(pin)
         };
         census.arriving += self.roots.values().filter(is_arriving).count() as u64;
     }
@@ -302,7 +302,8 @@ impl RepairService {
         while let Some(page) = pages.try_next().await? {
             for surveyed in page {
                 let Surveyed { pin: Some(pin), surplus, .. } = &surveyed else { continue };
-                let (set, pinned) = (HolderSet::of(pin), Vec::from_iter(surveyed.pinned()));
+                let set = HolderSet::of(pin);
+                let pinned = Vec::from_iter(surveyed.pinned());
                 let mut lacking = set.as_ref().map_or(&living.hold_all, |set| &set.peers).clone();
                 lacking.retain(|peer| !pinned.contains(peer) && !living.presumed.contains(peer));
                 copies.insert(
@@ -322,7 +323,8 @@ impl RepairService {
 }
 
 fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut ShardedRoots) -> Copies {
-    let (everywhere, factors) = (living.everywhere(), record.options.replication);
+    let everywhere = living.everywhere();
+    let factors = record.options.replication;
     let min = factors.needed();
     let none = ((0, 0), (min, min));
     let Some(total) = record.layout.map(|layout| layout.parts) else { return none };
@@ -365,7 +367,8 @@ fn failed_split(record: &Record) -> Option<Problem> {
 }
 
 fn unfinished_upload(record: &Record, parts: &[Part], has_worker: bool) -> Option<Problem> {
-    let (shard, bytes) = (parts.first()?.cid, parts.iter().map(|part| part.size).sum());
+    let shard = parts.first()?.cid;
+    let bytes = parts.iter().map(|part| part.size).sum();
     let size = ByteSize::readable(bytes, bytes);
     let cause = match record.state {
         State::Uploading | State::Interrupted if record.is_restored_upload => format!(

@@ -47,7 +47,8 @@ impl RepairService {
         surveyed: &[PinCopies],
         matters: impl Fn(&PinCopies) -> bool,
     ) -> Vec<(usize, u64)> {
-        let (mut places, mut roots) = (Vec::new(), Vec::new());
+        let mut places = Vec::new();
+        let mut roots = Vec::new();
         for (place, found) in surveyed.iter().enumerate() {
             let has_source = found.copies.keys().any(|peer| found.is_complete_on(peer));
             if found.size > SMALL_PIN && found.pin.depth != PinDepth::DIRECT && has_source && matters(found) {

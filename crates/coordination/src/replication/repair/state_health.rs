@@ -36,7 +36,8 @@ pub(super) struct StateHealth {
 impl RepairService {
     /// Call this before the pins are counted, so that a root whose pin arrives meanwhile is not missed by both.
     pub(super) async fn state_health(&self, states: &LocalStates) -> Result<StateHealth, ApiError> {
-        let (roster, mut health) = (&*self.roster, StateHealth::default());
+        let roster = &*self.roster;
+        let mut health = StateHealth::default();
         let only_on = |has: fn(&LocalState) -> bool, what: &str| {
             let peers = states.answered.iter().filter(|(_, state)| has(state));
             Vec::from_iter(peers.map(|(peer, _)| Exposure {
@@ -53,7 +54,8 @@ impl RepairService {
         // A daemon that is down is reported as such, and its loss is counted already.
         kubos.retain(|kubo| roster.state(&kubo.peer).ipfs != IpfsHealth::Down);
         // A peer that drains acknowledges nothing that only it has.
-        let (mut silent, leaving) = (states.silent.clone(), roster.leaving());
+        let mut silent = states.silent.clone();
+        let leaving = roster.leaving();
         silent.retain(|peer| !leaving.contains(peer));
         health.problems.extend(silent.first().map(|peer| {
             let more =
@@ -77,7 +79,7 @@ impl RepairService {
                 StateKind::MfsRoots => {
                     self.count_fresh_roots(states, &mut health).await?;
                     health.silent_state = self.silent_mfs(&silent).await?;
-                    only_on(|state| state.has_unlisted_content, "new files or uploads that lack copies")
+                    continue;
                 }
                 StateKind::GuardedTables => Vec::from_iter(self.exposure_of_tables(states).await),
                 StateKind::KuboMfs => kubos.iter().filter_map(KuboCopies::of_mfs).collect(),

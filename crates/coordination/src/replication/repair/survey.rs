@@ -33,7 +33,7 @@ use std::{
 /// How long a peer may take to say what it holds.
 const ANSWER_LIMIT: Duration = Duration::from_secs(15);
 
-/// What a running peer has answered. A Go peer or an older release tells only its space.
+/// What a running peer has answered. A Go peer tells only its space.
 pub(super) struct Answer {
     pub(super) repo: RepoStat,
     pub(super) holdings: Option<Holdings>,
@@ -55,8 +55,11 @@ impl RepairService {
     }
 
     pub(super) fn situation(&self, counters: &Counters) -> Situation {
-        let (roster, running, rows) = (&self.roster, self.roster.running(), self.roster.rows());
-        let (leaving, is_listed) = (roster.leaving(), roster.listed());
+        let roster = &self.roster;
+        let running = self.roster.running();
+        let rows = self.roster.rows();
+        let leaving = roster.leaving();
+        let is_listed = roster.listed();
         let holders = counters.iter().filter_map(|(counter, _)| match counter {
             Counter::Peer(peer) => Some(peer),
             _ => None,
@@ -67,7 +70,8 @@ impl RepairService {
             } else {
                 roster.last_ping(&peer).report
             };
-            let (is_foreign, report) = (report.is_none(), report.unwrap_or_default());
+            let is_foreign = report.is_none();
+            let report = report.unwrap_or_default();
             let seen = Seen {
                 state: roster.state(&peer),
                 is_trusted: roster.is_trusted(&peer) && is_listed(&peer),
@@ -217,7 +221,8 @@ impl RepairService {
             Source::Misfits(peer) if self.roster.has_failing_store(&peer) => peer_prefix(&peer),
             Source::Irregular => IRREGULAR.to_vec(),
             Source::Misfits(peer) => {
-                let (calls, failed) = (self.roster.calls(peer), StatusFilter::of(&[TrackerStatus::PinError]));
+                let calls = self.roster.calls(peer);
+                let failed = StatusFilter::of(&[TrackerStatus::PinError]);
                 let pages = after
                     .map_or_else(|| calls.status_all(failed), |after| calls.statuses_after(failed, after));
                 // If the peer does not answer, its next failure brings the planner back.
@@ -252,7 +257,8 @@ impl RepairService {
         for (peer, places, answers) in join_all(Vec::from_iter(asked)).await {
             let is_failing = self.roster.has_failing_store(&peer);
             for (place, answer) in places.into_iter().zip(answers) {
-                let (found, Ok(status)) = (&mut surveyed[place], answer) else { continue };
+                let found = &mut surveyed[place];
+                let Ok(status) = answer else { continue };
                 let state = match state_of(&status.on_peer) {
                     state if is_failing && state != Some(CopyState::Complete) => Some(CopyState::NoRoom),
                     state => state,

@@ -39,7 +39,8 @@ async fn merged(sources: Vec<Source>) -> Vec<GlobalPinStatus> {
 
 #[tokio::test]
 async fn members_are_merged_by_cid_in_key_order() {
-    let [a, b] = [PeerId::random(), PeerId::random()];
+    let a = PeerId::random();
+    let b = PeerId::random();
     let pinned = |peer, numbers: std::ops::Range<u32>| {
         Ok(numbers.map(|n| status(peer, n, TrackerStatus::Pinned)).collect::<Vec<_>>())
     };
@@ -70,7 +71,8 @@ async fn unordered_answers_are_sorted_whatever_their_number() {
 }
 
 async fn sort_unordered(count: u32) {
-    let [a, b] = [PeerId::random(), PeerId::random()];
+    let a = PeerId::random();
+    let b = PeerId::random();
     // Shuffle the keys: 7 is coprime to `count`, so each key appears exactly once.
     let jumping: Vec<_> = (0..count)
         .map(|n| status(a, (u64::from(n) * 7 % u64::from(count)) as u32, TrackerStatus::Pinned))
@@ -129,7 +131,8 @@ fn unreachable() -> Result<Vec<LocalPinStatus>, CallError> {
 
 #[tokio::test]
 async fn a_stand_in_goes_on_where_a_peer_fails() {
-    let [a, b] = [PeerId::random(), PeerId::random()];
+    let a = PeerId::random();
+    let b = PeerId::random();
     for (ordered, first) in [(true, TrackerStatus::PinError), (false, TrackerStatus::ClusterError)] {
         let stand_in: StandIn = Box::new(|after| {
             let pins = (1..=3).map(|number| Pin::new(cid(number))).filter(|pin| Some(pin.key()) > after);
@@ -155,7 +158,8 @@ async fn a_list_fails_if_a_stand_in_does() {
 
 #[tokio::test]
 async fn a_failed_peer_that_is_no_member_shows_only_on_its_own_pins() {
-    let [a, b] = [PeerId::random(), PeerId::random()];
+    let a = PeerId::random();
+    let b = PeerId::random();
     let mut page = vec![status(a, 1, TrackerStatus::Pinned), status(a, 2, TrackerStatus::Pinned)];
     page[1].pin.allocations = vec![a, b];
     let absent = Source { is_member: false, ..source(b, true, vec![unreachable()]) };

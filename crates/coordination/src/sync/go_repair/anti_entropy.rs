@@ -166,7 +166,8 @@ impl GoRepair {
                 return Some((progress, SETTLE));
             }
         };
-        let (lacks, keeps) = (seen.lacks, seen.kept.len());
+        let lacks = seen.lacks;
+        let keeps = seen.kept.len();
         match Step::after(&seen, &progress) {
             Step::Same => {
                 if progress.before.is_some_and(|before| before.lasting(None) > 0) {

@@ -61,7 +61,9 @@ impl RecentPins {
             mismatches: 0,
             republished: false,
         });
-        (pin.last, pin.mismatches, pin.republished) = (now, 0, false);
+        pin.last = now;
+        pin.mismatches = 0;
+        pin.republished = false;
         *if removal { &mut pin.removed } else { &mut pin.added } = Some(now);
     }
 
@@ -110,7 +112,8 @@ impl GoRepair {
                 let mut go_peers = self.roster.members();
                 go_peers.retain(|peer| self.is_trusted_go_peer(peer));
                 if go_peers.is_empty() || newest - seen.min(newest) > MAX_BATCHES || !self.has_lowest_id() {
-                    (seen, pins) = (newest, RecentPins::default());
+                    seen = newest;
+                    pins = RecentPins::default();
                     continue;
                 }
                 while seen < newest {
@@ -167,7 +170,8 @@ impl GoRepair {
             pins.0.remove(&key);
             return;
         }
-        (pin.republished, pin.mismatches) = (true, 0);
+        pin.republished = true;
+        pin.mismatches = 0;
         match self.consensus.republish(vec![key.clone()]).await {
             Ok(republished) => tracing::warn!(
                 target: "crdt", pin = %key, ?peers, republished,
@@ -187,7 +191,8 @@ impl GoRepair {
         Ok(match ours {
             None => is_theirs,
             Some(pin) => {
-                let (theirs_made, made) = (theirs.pin.timestamp, pin.timestamp);
+                let theirs_made = theirs.pin.timestamp;
+                let made = pin.timestamp;
                 !is_theirs || theirs_made.is_some() && made.is_some() && theirs_made != made
             }
         })

@@ -37,7 +37,7 @@ impl SyncStatus {
             self.note_deliveries(),
             self.give_up_lost_blocks(),
         );
-        join3(Box::pin(self.compare_clocks()), contact, Box::pin(self.watch_lineage_support())).await;
+        join3(Box::pin(self.compare_clocks()), contact, Box::pin(self.watch_member_releases())).await;
     }
 
     /// A follower connects only on demand: a thousand of them would keep the writers busy with heartbeats.
@@ -49,8 +49,8 @@ impl SyncStatus {
         loop {
             // A writer stays in the list when its ping expires on a silent connection.
             let connected = roster.connections().into_iter().filter(|peer| roster.is_rust_peer(peer));
-            let (mut peers, is_listed) =
-                (BTreeSet::from_iter(connected.chain(roster.running())), roster.listed());
+            let mut peers = BTreeSet::from_iter(connected.chain(roster.running()));
+            let is_listed = roster.listed();
             peers.retain(|peer| *peer != roster.local && is_listed(peer) && roster.is_writer(peer));
             self.network.keep_connected(Vec::from_iter(peers));
             sleep(DELAY).await;
@@ -60,12 +60,15 @@ impl SyncStatus {
     /// Notes which writers are present now, and returns them as [`Self::writers`] does.
     pub(super) async fn observe(&self) -> BTreeMap<PeerId, bool> {
         let writers = self.writers().await;
-        if self.state.touch.lock().observe(steady_now(), &writers) {
-            // After a crash, this peer must know whom to wait for.
-            self.network.save_addresses().await;
-        }
+        let has_new = self.state.touch.lock().observe(steady_now(), &writers);
         self.publish();
         self.note_contact(&writers);
+        self.check_farewells(&writers);
+        if has_new {
+            // After a crash, this peer must know whom to wait for, and who is no stranger.
+            self.network.save_addresses().await;
+            self.tables.save_trust().await;
+        }
         self.roster.note_relays(writers.keys().copied());
         writers
     }
@@ -79,11 +82,15 @@ impl SyncStatus {
         let admits_old_secret =
             self.keyring.as_ref().zip(rotation).is_some_and(|(keyring, newest)| keyring.lags_behind(&newest));
         let is_in_touch = self.state.touch.lock().is_sure(steady_now()) && !admits_old_secret;
+        self.tables
+            .trust
+            .note_met(writers.iter().filter(|(_, is_present)| **is_present).map(|(writer, _)| *writer));
         self.tables.trust.note_contact(is_in_touch, writers.keys().copied());
     }
 
     async fn look(&self, arrival: &mut Arrival) {
-        let (writers, touch) = (self.observe().await, &self.state.touch);
+        let writers = self.observe().await;
+        let touch = &self.state.touch;
         let (mut come, is_behind) = {
             let touch = touch.lock();
             (touch.to_reach(steady_now()), touch.is_behind(steady_now()))
@@ -140,17 +147,31 @@ impl SyncStatus {
             }
             touch.missed()
         };
-        let may_rotate = |writer: &&PeerId| !roster.runs_earlier_release(writer);
+        let may_rotate = |writer: &&PeerId| !roster.pings_like_go(writer);
         let reached = writers.keys().filter(may_rotate).filter(|writer| !missed.contains(writer));
-        let is_sure = match reached.min_by_key(|_| random()) {
-            // A follower has no guarded rows, and nobody merges from it.
-            _ if roster.is_follower || !missed.iter().any(|writer| may_rotate(&writer)) => true,
-            Some(witness) => roster.settings_of(*witness).await.is_some_and(|theirs| theirs.is_in_touch),
-            None => false,
-        };
+        let reached = BTreeSet::from_iter(reached.copied());
+        let misses_nobody = !missed.iter().any(|writer| may_rotate(&writer));
+        // A follower has no guarded rows, and nobody merges from it.
+        let is_sure = roster.is_follower
+            || self.has_sure_witness(&reached).await
+            || (misses_nobody && self.are_all_writers(&reached).await);
         if is_sure {
             self.state.touch.lock().on_sure();
         }
+    }
+
+    async fn has_sure_witness(&self, reached: &BTreeSet<PeerId>) -> bool {
+        let Some(witness) = reached.iter().min_by_key(|_| random()) else { return false };
+        self.roster.settings_of(*witness).await.is_some_and(|theirs| theirs.is_in_touch)
+    }
+
+    /// Returns whether none of the `reached` writers misses another one. That may have joined while this peer was off.
+    async fn are_all_writers(&self, reached: &BTreeSet<PeerId>) -> bool {
+        let mut asked = reached.clone();
+        asked.retain(|writer| !self.roster.is_foreign(writer));
+        let answers = self.ask_for_settings(&asked).await;
+        let mut missed = answers.values().flat_map(|theirs| self.missed_by(theirs));
+        answers.len() == asked.len() && missed.all(|writer| reached.contains(&writer))
     }
 
     fn says_it_is_in_touch(&self, writer: &PeerId) -> bool {

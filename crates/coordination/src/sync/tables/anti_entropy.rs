@@ -7,12 +7,10 @@ use crate::roster::{
 };
 use cluster_core::{
     PeerId,
-    capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError, rpc::CallError},
     tables::{
         Audience, Change, Rows,
         comparing::{Answer, Comparison, Question, Scope},
-        stored,
     },
 };
 use data_encoding::BASE64;
@@ -49,12 +47,10 @@ impl Tables {
         let differs = |peer: &PeerId| {
             let Some(theirs) = self.roster.last_ping(peer).report else { return false };
             let shares_guarded = !self.roster.is_follower && self.roster.is_writer(peer);
-            match theirs.has(Capability::TableSync) {
-                _ if theirs.follower && !self.roster.is_trusted(peer) => false,
-                false => theirs.facts != ours.facts,
-                _ if theirs.open != ours.open => true,
-                _ => shares_guarded && (theirs.guarded != ours.guarded || !self.hears_of_deletions(peer)),
-            }
+            let is_volunteer = theirs.follower && !self.roster.is_trusted(peer);
+            let guarded_differ =
+                shares_guarded && (theirs.guarded != ours.guarded || !self.hears_of_deletions(peer));
+            !is_volunteer && (theirs.open != ours.open || guarded_differ)
         };
         let mut differing = Vec::from_iter(self.others().filter(differs));
         differing.sort_by_cached_key(|peer| (!self.roster.is_trusted(peer), cluster_runtime::random()));
@@ -81,18 +77,18 @@ impl Tables {
             return Some(Exchanged::All);
         }
         let limit = if self.roster.is_trusted(&peer) { EXCHANGE_LIMIT } else { ANSWER_LIMIT };
-        let exchange = async {
-            match self.take_and_give(peer, scope).await {
-                Err(error) if is_unknown(&error) => self.exchange_with_0_3(peer).await,
-                exchanged => exchanged,
-            }
-        };
-        timeout(limit, Box::pin(exchange)).await.ok()?.ok()
+        match timeout(limit, Box::pin(self.take_and_give(peer, scope))).await.ok()? {
+            // It is a Go peer that was not known as one, and has no rows.
+            Err(error) if is_unknown(&error) => Some(Exchanged::All),
+            exchanged => exchanged.ok(),
+        }
     }
 
     async fn take_and_give(&self, peer: PeerId, scope: Scope) -> Result<Exchanged, CallError> {
         let takes_guarded = !self.roster.is_follower;
-        let (mut comparison, mut answer, mut restarts) = (Comparison::new(scope, takes_guarded), None, 0);
+        let mut comparison = Comparison::new(scope, takes_guarded);
+        let mut answer = None;
+        let mut restarts = 0;
         loop {
             let step = self.pinset.read(move |store| {
                 let question = comparison.step(&*store.snapshot()?, answer)?;
@@ -103,7 +99,8 @@ impl Tables {
             answer = match question {
                 Some(question) => Some(self.ask(peer, &question).await?),
                 None if comparison.is_torn && restarts < RESTARTS => {
-                    (comparison, restarts) = (Comparison::new(scope, takes_guarded), restarts + 1);
+                    comparison = Comparison::new(scope, takes_guarded);
+                    restarts += 1;
                     None
                 }
                 None => break,
@@ -141,18 +138,15 @@ impl Tables {
     }
 
     async fn ask(&self, peer: PeerId, question: &Question) -> Result<Answer, CallError> {
-        let (query, calls) = (BASE64.encode(&question.encode()), self.roster.calls(peer));
+        let query = BASE64.encode(&question.encode());
+        let calls = self.roster.calls(peer);
         let call = async {
-            // Otherwise the peer calls back twice for them, which takes two round trips.
-            if let Some(heads) = self.heads_for(&question.rows).await {
-                let with_heads =
-                    PeerQuery::TablesAfter { heads: BASE64.encode(&heads), query: query.clone() };
-                match with_heads.ask(self.roster.local, &*calls).await {
-                    Err(error) if is_unknown(&error) => {}
-                    answer => return answer,
-                }
-            }
-            PeerQuery::Tables(query).ask(self.roster.local, &*calls).await
+            let query = match self.heads_for(&question.rows).await {
+                // Without the heads, the peer calls back twice for them, which takes two round trips.
+                Some(heads) => PeerQuery::TablesAfter { heads: BASE64.encode(&heads), query },
+                None => PeerQuery::Tables(query),
+            };
+            query.ask(self.roster.local, &*calls).await
         };
         let answer: String = in_time(Box::pin(call)).await?;
         let answer = BASE64.decode(answer.as_bytes()).ok().and_then(|bytes| Answer::decode(&bytes));
@@ -161,9 +155,8 @@ impl Tables {
 
     /// Sends `rows` that this peer has not stored yet.
     pub(super) async fn tell(&self, peer: PeerId, rows: Rows) {
-        if self.ask(peer, &rows.clone().into()).await.is_err_and(|error| is_unknown(&error)) {
-            _ = in_time(self.roster.calls(peer).exchange_facts(self.roster.local, rows)).await;
-        }
+        // If this fails, the peer gets them by its next comparison.
+        _ = self.ask(peer, &rows.into()).await;
     }
 
     /// Answers the question of `peer`, which may have sent its `heads` along. All are in Base64.
@@ -233,37 +226,6 @@ impl Tables {
         }
         self.reload().await?;
         Ok(is_trusted)
-    }
-
-    /// A peer of 0.3.0 knows no other way than to send all its rows, and to get all of ours.
-    async fn exchange_with_0_3(&self, peer: PeerId) -> Result<Exchanged, CallError> {
-        let ours = self.rows_for_0_3(&peer);
-        match in_time(self.roster.calls(peer).exchange_facts(self.roster.local, ours)).await {
-            Err(error) if is_unknown(&error) => Ok(Exchanged::All),
-            theirs => self.answer_0_3(&peer, theirs?).await.map(|_| Exchanged::Some).map_err(call_failed),
-        }
-    }
-
-    /// Takes in all rows of a peer of 0.3.0, and returns this peer's.
-    pub(crate) async fn answer_0_3(&self, peer: &PeerId, theirs: Rows) -> Result<Rows, ApiError> {
-        let is_known = self.roster.rows().includes(&theirs);
-        if self.roster.is_raft {
-            self.catch_up_with_log(is_known || !self.roster.is_trusted(peer)).await?;
-        } else if !is_known {
-            self.take_in(peer, theirs.clone().into(), None).await?;
-        }
-        let mut reply = self.rows_for_0_3(peer);
-        self.pinset
-            .read(move |store| {
-                stored::add_deletions_for_0_3(&*store.snapshot()?, &theirs, &mut reply)?;
-                Ok(reply)
-            })
-            .await
-    }
-
-    fn rows_for_0_3(&self, peer: &PeerId) -> Rows {
-        let rows = Rows::clone(&self.roster.rows()).known_to_0_3();
-        if self.gives_guarded_to(peer) { rows } else { rows.open() }
     }
 }
 

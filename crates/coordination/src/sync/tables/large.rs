@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use cluster_core::{
     PeerId,
-    capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError},
     tables::{Audience, Rows, UsesShards, Write, comparing::Scope, stored},
 };
@@ -29,7 +28,8 @@ impl Tables {
 
     /// Waits until the running peers, except volunteers, have those of the stored `rows` that are for them, or are too slow.
     pub(crate) async fn spread(&self, rows: &Rows) {
-        let (roster, public) = (&self.roster, &rows.clone().open());
+        let roster = &self.roster;
+        let public = &rows.clone().open();
         let tell = |peer| async move {
             if roster.is_raft {
                 let scope = if public.is_empty() { Scope::WithPins } else { Scope::Public };
@@ -44,12 +44,7 @@ impl Tables {
             join(self.tell(peer, public.clone()), all).await;
         };
         let mut peers = roster.present();
-        peers.retain(|peer| {
-            *peer != roster.local
-                && !roster.is_volunteer(peer)
-                && !roster.is_foreign(peer)
-                && roster.has(peer, Capability::TableSync) != Some(false)
-        });
+        peers.retain(|peer| *peer != roster.local && !roster.is_volunteer(peer) && !roster.is_foreign(peer));
         stream::iter(peers).for_each_concurrent(ASKED_AT_ONCE, tell).await;
     }
 

@@ -4,7 +4,6 @@ use super::Tables;
 use crate::sync::tables::anti_entropy::Exchanged;
 use cluster_core::{
     PeerId, UnixMillis,
-    capability::Capability,
     ports::cluster_api::ApiError,
     tables::{Change, Retired, comparing::Scope, stored},
 };
@@ -23,7 +22,8 @@ const BACKLOG_INTERVAL: Duration = Duration::from_secs(3);
 impl Tables {
     pub(super) async fn drop_tombstones(&self) {
         let interval = (self.tombstone_age / 2).max(DELAY);
-        let (mut has_told, mut has_backlog) = (false, false);
+        let mut has_told = false;
+        let mut has_backlog = false;
         loop {
             tokio::time::sleep(if has_backlog { interval.min(BACKLOG_INTERVAL) } else { interval }).await;
             // If this fails, the next round tries again.
@@ -58,7 +58,8 @@ impl Tables {
             return Ok(false);
         }
         let is_safe = match roster.is_raft {
-            true => writers.iter().all(|member| roster.has(member, Capability::TableSync) == Some(true)),
+            // Every member applies the log in the same order.
+            true => true,
             // After the first round, each has the tombstones, and writes only above the floor. The second fetches what it
             // has written until then.
             false => {
@@ -73,7 +74,7 @@ impl Tables {
                 tracing::info!(target: "cluster", "dropped the tombstones of revoked tokens and ended invitations");
             }
         } else if !*has_told {
-            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away, or runs an older release");
+            tracing::info!(target: "cluster", "keeping the tombstones of revoked tokens: a writer is away");
         }
         *has_told = !is_safe;
         Ok(is_safe && !due_floors(authors).await?.is_empty())

@@ -51,7 +51,8 @@ impl Tables {
 
     /// Takes over the vouchers among the rows of a peer that is not trusted. One voucher may prove the signer of the next.
     pub(super) async fn take_in_vouchers(&self, theirs: &Rows) -> Result<(), ApiError> {
-        let (roster, trust) = (&self.roster, &self.trust);
+        let roster = &self.roster;
+        let trust = &self.trust;
         loop {
             // A signer that only this peer's own list has forgotten counts: it signed before these rows were lost.
             let proven = theirs.vouchers(

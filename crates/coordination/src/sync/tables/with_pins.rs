@@ -4,8 +4,8 @@ use super::Tables;
 use crate::roster::inventory_query::InventoryQuery;
 use cluster_core::{
     PeerId, access,
-    capability::Capability,
     ports::{ConsistencyApi, cluster_api::ApiError},
+    release::Release,
     tables::{Audience, Rows, SealKeys, Seals, Write, comparing::Scope},
 };
 use cluster_runtime::random;
@@ -13,7 +13,7 @@ use futures_util::future::join_all;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How often the pings are searched for a writer that knows no claims. For each pin, that would cost as much as the pin.
+/// How often the pings are searched for a writer that is too old. For each pin, that would cost as much as the pin.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 impl Tables {
@@ -21,7 +21,7 @@ impl Tables {
     pub(crate) async fn prepare_for_claims(&self) -> Result<(), ApiError> {
         if self.state.claims_checked.lock().is_none_or(|at| at.elapsed() >= CHECK_EVERY) {
             self.check_may_write().await?;
-            self.require(Capability::Claims).await?;
+            self.roster.require(Release::PREVIOUS).await?;
             *self.state.claims_checked.lock() = Some(Instant::now());
         }
         if self.roster.is_raft { Ok(()) } else { self.renew_seal().await }

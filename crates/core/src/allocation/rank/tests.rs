@@ -205,7 +205,9 @@ fn the_order_is_that_of_the_reference_text() {
             })
             .collect();
         let mut some = |chance| p.iter().filter(|_| random.random_bool(chance)).copied().collect::<Vec<_>>();
-        let (priority, blacklist, untrusted) = (some(0.2), some(0.1), some(0.1));
+        let priority = some(0.2);
+        let blacklist = some(0.1);
+        let untrusted = some(0.1);
         let placement = Placement { priority: &priority, blacklist: &blacklist };
         let out = [blacklist.as_slice(), untrusted.as_slice()].concat();
         assert_eq!(

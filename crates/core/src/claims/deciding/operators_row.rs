@@ -1,6 +1,6 @@
 //! The row that stands for the operator's pin while its CID has other claims.
 
-use super::{Draft, Setting};
+use super::{Draft, WriterState};
 use crate::{
     Pin, PinKind,
     claims::{Claim, End, Owner, plain_pin::PlainPin},
@@ -46,18 +46,18 @@ impl Draft<'_> {
         // Otherwise a hidden version would be found again.
         claim.pin.timestamp = claim.pin.timestamp.max(plain.pin.timestamp);
         // A new pin cancels an unsent removal. Only an ended claim then shows that the operator has unpinned this version.
-        if self.current().is_none() {
-            claim.end.get_or_insert(End { at: self.setting.now, failure: None });
+        if self.writer.current_pin().is_none() {
+            claim.end.get_or_insert(End { at: self.writer.now, failure: None });
         }
         self.put(claim);
     }
 
     /// Finds the present version if it is plain, or else the newest hidden one that is later than the operator's `row`.
     fn plain_pin_beside(&self, row: Option<&Claim>) -> Option<PlainPin> {
-        let Setting { key, before, hidden, .. } = self.setting;
+        let WriterState { key, before, hidden_versions, .. } = self.writer;
         let shown = before.and_then(|before| PlainPin::decode(key, before.value()));
         let is_later = |plain: &PlainPin| row.is_none_or(|row| plain.pin.timestamp > row.pin.timestamp);
-        let hidden = hidden.iter().filter_map(|value| PlainPin::decode(key, value));
+        let hidden = hidden_versions.iter().filter_map(|value| PlainPin::decode(key, value));
         let readable = hidden.filter(|plain| plain.pin.kind != PinKind::Bad);
         shown.or(readable.filter(is_later).max_by_key(|plain| plain.pin.timestamp))
     }
@@ -69,10 +69,10 @@ impl Draft<'_> {
             return None;
         }
         let row = self.claims.extract_if(.., |claim| claim.is_operators_pin()).last()?;
-        if pin.is_none() || self.requested.is_some() || self.setting.author.is_none() {
+        if pin.is_none() || self.requested.is_some() || self.writer.is_raft() {
             return None;
         }
-        self.noted.insert(row.name());
+        self.changed_automatically.insert(row.name());
         Some(row)
     }
 }

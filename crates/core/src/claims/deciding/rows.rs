@@ -1,6 +1,6 @@
 //! Dates the changed claims, which decides how they [merge](crate::claims::merging) with concurrent changes.
 
-use super::{Draft, Setting, nobody};
+use super::{Draft, WriterState, nobody};
 use crate::{
     PeerId,
     claims::{
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 impl Draft<'_> {
     /// Notes in the claim that an upload has just overwritten which edit that upload has seen.
     pub(super) fn note_upload(&mut self) -> Result<(), StoreError> {
-        let Setting { staged, author, .. } = *self.setting;
+        let WriterState { staged, author, .. } = *self.writer;
         let Some(claim) = self.claims.last_mut().filter(|_| author.is_some()) else { return Ok(()) };
         claim.seen_edit = staged_version(staged, &claim.name())?.as_ref().and_then(last_edit);
         Ok(())
@@ -23,7 +23,7 @@ impl Draft<'_> {
 
     /// Returns the rows that turn the `stored` claims into these.
     pub(super) fn rows(&self, stored: &[Claim]) -> Result<Rows, StoreError> {
-        let Setting { staged, author, now, not_before, .. } = *self.setting;
+        let WriterState { staged, author, now, not_before, .. } = *self.writer;
         let old = BTreeMap::from_iter(stored.iter().map(|claim| ((&claim.owner, claim.request), claim)));
         let changed =
             self.claims.iter().filter(|claim| old.get(&(&claim.owner, claim.request)) != Some(claim));
@@ -56,7 +56,7 @@ impl Draft<'_> {
 
     /// Returns whether users may change `claim` on two peers at once.
     fn may_be_contested(&self, claim: &Claim) -> bool {
-        claim.is_request() && claim.owner.shard_record().is_none() && self.setting.author.is_some()
+        claim.is_request() && claim.owner.shard_record().is_none() && !self.writer.is_raft()
     }
 
     /// Returns the least time for an edit of `claim`.
@@ -64,7 +64,7 @@ impl Draft<'_> {
         if !self.may_be_contested(claim) {
             return Ok(0);
         }
-        let old = staged_version(self.setting.staged, &claim.name())?;
+        let old = staged_version(self.writer.staged, &claim.name())?;
         Ok(old.map_or(0, |old| old.marker.0.saturating_add(EDIT_STEP)))
     }
 
@@ -75,14 +75,14 @@ impl Draft<'_> {
         is_unpinned: bool,
     ) -> Result<Option<(u64, PeerId)>, StoreError> {
         let name = claim.name();
-        let step = if self.noted.contains(&name) {
+        let step = if self.changed_automatically.contains(&name) {
             0
         } else if is_unpinned && self.may_be_contested(claim) {
             UNPIN_STEP
         } else {
             return Ok(None);
         };
-        let old = staged_version(self.setting.staged, &name)?.filter(|old| !old.val.is_empty());
+        let old = staged_version(self.writer.staged, &name)?.filter(|old| !old.val.is_empty());
         Ok(old.map(|Version { marker: (time, author), .. }| (time.saturating_add(step), author)))
     }
 }

@@ -143,7 +143,8 @@ impl Wanted {
         if self.has_state(newly_queued::STATE) {
             self.more.append(&mut newly_queued::read(snapshot)?);
         }
-        let (mut wanted, mut all) = (0, 0);
+        let mut wanted = 0;
+        let mut all = 0;
         for state in TrackedState::ALL {
             let count = Counters::read(snapshot, Counter::State(state))?;
             all += count;

@@ -88,7 +88,8 @@ impl Retention {
         // The clock may have been set back.
         let is_due = now.since(self.sweep_began).max(self.sweep_began.since(now)) >= SWEEP_INTERVAL;
         if is_due && self.sweep_from.is_none() {
-            (self.sweep_began, self.sweep_from) = (now, Some(removed_row::PREFIX.to_vec()));
+            self.sweep_began = now;
+            self.sweep_from = Some(removed_row::PREFIX.to_vec());
         }
         if let Some(from) = &self.sweep_from {
             let time = expiry_time(staged.committed(), now)?;

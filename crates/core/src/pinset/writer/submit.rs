@@ -12,15 +12,11 @@ use super::{
 };
 use crate::{
     Pin, PinKey, ReplicationFactors, UnixMillis,
-    claims::{
-        Rules,
-        deciding::{Decided, Setting, decide, meets_claims},
-        read::USES_V2,
-    },
+    claims::deciding::{Decided, WriterState, decide, meets_claims},
     clocks::expiry_time,
     ports::{
         consensus::{Applied, AppliedOn, Etag, Operation, OperationKind, Rejection, RequestId},
-        datastore::{StoreError, Tree},
+        datastore::StoreError,
     },
     tables::{Change, Claims, Rows, Table, stored},
 };
@@ -59,10 +55,14 @@ impl<B: Backend> Writer<B> {
             false => {
                 let (pin, row) = before.as_ref().map(|before| (&before.pin, &before.row[..])).unzip();
                 let planned = plan(operation, &key, pin, row, replication, &self.staged, date)?;
-                planned.map(|planned| Decided { planned: Some(planned), rows: Rows::default(), own: None })
+                planned.map(|planned| Decided {
+                    planned: Some(planned),
+                    rows: Rows::default(),
+                    owners_view: None,
+                })
             }
         };
-        let Decided { planned, rows, own } = match decided {
+        let Decided { planned, rows, owners_view: own } = match decided {
             Ok(decided) => decided,
             Err(rejection) => return Ok(Err(rejection)),
         };
@@ -72,11 +72,13 @@ impl<B: Backend> Writer<B> {
         };
         if let Some(own) = own {
             pin.allocations.truncate(usize::try_from(own.options.replication.max).unwrap_or(0));
-            (value, pin) = (own.encode(), Pin { allocations: pin.allocations, ..own });
+            value = own.encode();
+            pin = Pin { allocations: pin.allocations, ..own };
         }
         for rows in [rows, stored::after_staged(&self.staged, &operation.rows)?] {
             if !rows.is_empty() {
-                let ((mut mutation, backend), change) = (self.mutation(now), Change::from(rows));
+                let (mut mutation, backend) = self.mutation(now);
+                let change = Change::from(rows);
                 mutation.changes.extend(change.stage(mutation.staged)?);
                 backend.accept_rows(&mut mutation, &key, &change.rows)?;
             }
@@ -103,14 +105,23 @@ impl<B: Backend> Writer<B> {
         if author.is_some() && self.after_tombstones.is_none() {
             self.after_tombstones = Some(stored::after_tombstones(self.staged.committed(), &Claims::SPEC)?);
         }
-        if author.is_none() && operation.kind.claim().is_some_and(|change| change.rules >= Rules::V2) {
-            self.staged.put(Tree::Meta, USES_V2.to_vec(), Vec::new());
-        }
+
         // The members of Raft must all decide alike, so its log has a time that is corrected already.
         let expiry_time = if author.is_some() { expiry_time(self.staged.committed(), now)? } else { now };
-        let (staged, not_before) = (&self.staged, self.after_tombstones.unwrap_or(0));
+        let staged = &self.staged;
+        let not_before = self.after_tombstones.unwrap_or(0);
         decide(
-            &Setting { staged, key, before, hidden, defaults, author, now: date, expiry_time, not_before },
+            &WriterState {
+                staged,
+                key,
+                before,
+                hidden_versions: hidden,
+                defaults,
+                author,
+                now: date,
+                expiry_time,
+                not_before,
+            },
             operation,
         )
     }

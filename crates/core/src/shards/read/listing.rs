@@ -55,7 +55,8 @@ pub fn next_shown(
 /// Finds those of `keys` that are [`shown`] as roots. Between neighbouring keys without a root, it reads nothing.
 pub fn shown_among(view: &dyn Snapshot, mut keys: Vec<PinKey>) -> Result<BTreeSet<PinKey>, StoreError> {
     keys.sort();
-    let (mut found, mut rest) = (BTreeSet::new(), &keys[..]);
+    let mut found = BTreeSet::new();
+    let mut rest = &keys[..];
     while let Some(first) = rest.first() {
         let from = Bound::Included(List::Roots.prefix(first.as_bytes()));
         let to = Bound::Excluded(vec![List::Roots as u8 + 1]);

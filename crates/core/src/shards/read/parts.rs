@@ -14,7 +14,9 @@ pub fn claims_of<T>(
     record: &Record,
     make: impl Fn(&Claim) -> Option<T>,
 ) -> Result<Vec<T>, StoreError> {
-    let (owner, mut all, mut position) = (record.owner(), Vec::new(), Some(Vec::new()));
+    let owner = record.owner();
+    let mut all = Vec::new();
+    let mut position = Some(Vec::new());
     while let Some(after) = position {
         let page;
         (page, position) = claims::read::listed(view, &owner, false, Some(&after), MAX_PAGE)?;
@@ -62,7 +64,8 @@ pub(super) fn released_parts(
     record: &Record,
     since: UnixMillis,
 ) -> Result<Vec<Part>, StoreError> {
-    let (mut parts, mut position) = (Vec::new(), Some(Vec::new()));
+    let mut parts = Vec::new();
+    let mut position = Some(Vec::new());
     while let Some(after) = position {
         let page;
         (page, position) = claims::read::unpinned(view, &record.owner(), Some(&after), MAX_PAGE)?;

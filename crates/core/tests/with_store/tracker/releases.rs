@@ -84,7 +84,8 @@ impl World {
 #[test]
 fn a_surplus_copy_goes_only_when_enough_other_daemons_hold_all_of_the_pin() {
     let mut w = World::holding(0..1);
-    let (b, c) = (PeerId::random(), PeerId::random());
+    let b = PeerId::random();
+    let c = PeerId::random();
     assert!(w.confirms(0));
     w.submit([on(0, &[b, c])]);
     assert!(!w.confirms(0), "a surplus copy frees no other copy");
@@ -103,7 +104,8 @@ fn a_surplus_copy_goes_only_when_enough_other_daemons_hold_all_of_the_pin() {
 
 #[test]
 fn a_change_voids_the_confirmations_that_were_asked_for_before_it() {
-    let (mut w, b) = (World::holding(0..1), PeerId::random());
+    let mut w = World::holding(0..1);
+    let b = PeerId::random();
     w.submit([on(0, &[b])]);
     let questions = w.questions();
     w.submit([on(0, &[w.local])]);
@@ -123,7 +125,8 @@ fn a_change_voids_the_confirmations_that_were_asked_for_before_it() {
 
 #[test]
 fn many_copies_are_confirmed_in_batches() {
-    let (mut w, b) = (World::holding(0..5_000), PeerId::random());
+    let mut w = World::holding(0..5_000);
+    let b = PeerId::random();
     w.submit((0..5_000).map(|n| on(n, &[b])));
     for _ in 0..10 {
         w.confirm(&[(b, b)]);
@@ -148,7 +151,8 @@ fn replaced_content_stays_until_the_newest_successor_is_complete() {
 
 #[test]
 fn replaced_content_goes_when_its_successor_is_removed_or_complete_elsewhere() {
-    let (mut w, b) = (World::holding(0..2), PeerId::random());
+    let mut w = World::holding(0..2);
+    let b = PeerId::random();
     w.submit([update(0, 10), remove(0), update(1, 11), remove(1), on(11, &[b])]);
     w.submit([remove(10)]);
     w.finish_all();
@@ -187,7 +191,8 @@ fn nothing_is_unpinned_while_the_pinset_catches_up() {
 
 #[test]
 fn an_unpin_that_an_older_release_decided_without_asking_is_taken_back() {
-    let (mut w, b) = (World::holding(0..3), PeerId::random());
+    let mut w = World::holding(0..3);
+    let b = PeerId::random();
     w.submit((0..3).map(|n| on(n, &[b])));
     w.confirm(&[(b, b)]);
     let job = w.started.pop_front().unwrap();
@@ -202,7 +207,8 @@ fn an_unpin_that_an_older_release_decided_without_asking_is_taken_back() {
 
 #[test]
 fn a_successor_on_every_peer_may_be_confirmed_by_any_member() {
-    let (mut w, b) = (World::new(), PeerId::random());
+    let mut w = World::new();
+    let b = PeerId::random();
     w.tracker.set_members(vec![b]);
     w.submit([add(0)]);
     w.finish_all();

@@ -135,7 +135,8 @@ fn scan(path: PathBuf) -> Result<Scanned, StoreError> {
     let file = File::open(&path).map_err(read)?;
     let len = file.metadata().map_err(read)?.len();
     let mut reader = BatchReader::new(BufReader::with_capacity(256 * 1024, &file), len);
-    let (mut first, mut last) = (None, None::<CommitMarker>);
+    let mut first = None;
+    let mut last = None::<CommitMarker>;
     let tail = loop {
         match reader.next().map_err(read)? {
             Next::Batch(Some(marker)) if last.is_none_or(|before| before.number + 1 == marker.number) => {

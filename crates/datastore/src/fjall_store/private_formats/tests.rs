@@ -54,14 +54,16 @@ fn the_format_of_the_version_is_known() {
 #[test]
 fn the_format_of_the_journal_is_known() {
     let item = |key: &[u8], value: &[u8]| {
-        let (key_len, value_len) = ((key.len() as u16).to_le_bytes(), (value.len() as u32).to_le_bytes());
+        let key_len = (key.len() as u16).to_le_bytes();
+        let value_len = (value.len() as u32).to_le_bytes();
         [&[2, 0, 0][..], &1_u64.to_le_bytes(), &key_len, &value_len, &value_len, key, value].concat()
     };
     let marker = CommitMarker { number: 1, synced: 0 };
     let items = [item(&CommitMarker::key(), &marker.value()), item(&[1], VALUE)].concat();
     let folder = in_journal(1);
     let found = journal_of(&folder);
-    let (sequence, checksum) = (&found[5..13], xxh3_64(&items).to_le_bytes());
+    let sequence = &found[5..13];
+    let checksum = xxh3_64(&items).to_le_bytes();
     assert_eq!(found, [&[1, 2, 0, 0, 0][..], sequence, &items, &[3], &checksum, b"FJL\x03"].concat());
     assert_eq!(journal::cut_torn_end(folder.path()).unwrap(), Some(marker));
 }

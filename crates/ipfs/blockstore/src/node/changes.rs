@@ -16,7 +16,9 @@ pub(super) type Changes = Arc<Batches<(Change, Cancel), Result<()>>>;
 
 pub(super) fn batches(store: Arc<BlockStore>, public: Arc<OnceLock<Weak<dyn PublicHost>>>) -> Changes {
     Batches::new(AT_ONCE, move |changes: Vec<_>| {
-        let (store, host, count) = (store.clone(), public.get().and_then(Weak::upgrade), changes.len());
+        let store = store.clone();
+        let host = public.get().and_then(Weak::upgrade);
+        let count = changes.len();
         let make = move || {
             let results = store.change(&changes)?;
             host.inspect(|host| tell(&**host, &store, &changes, &results));

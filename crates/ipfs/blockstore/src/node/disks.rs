@@ -38,7 +38,8 @@ impl Node {
 
     /// Gives up on `work` when the disk of the index hangs.
     pub(super) async fn unless_hanging<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
-        let (mut hangs, mut work) = (self.store.disks.home.hangs.subscribe(), std::pin::pin!(work));
+        let mut hangs = self.store.disks.home.hangs.subscribe();
+        let mut work = std::pin::pin!(work);
         loop {
             self.store.check_answers()?;
             tokio::select! {

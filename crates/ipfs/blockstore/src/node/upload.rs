@@ -41,7 +41,9 @@ pub(super) type SmallUploads = Arc<Batches<Put, Result<Option<Need>>>>;
 
 pub(super) fn batches(store: Arc<BlockStore>, public: Arc<OnceLock<Weak<dyn PublicHost>>>) -> SmallUploads {
     Batches::lingering(1, LINGER, move |puts: Vec<_>| {
-        let (store, host, count) = (store.clone(), public.get().and_then(Weak::upgrade), puts.len());
+        let store = store.clone();
+        let host = public.get().and_then(Weak::upgrade);
+        let count = puts.len();
         let stored = blocking(move || put_and_announce(&store, host, &puts));
         async move { stored.await.map_err(failed).flatten().unwrap_or_else(|error| vec![Err(error); count]) }
     })
@@ -68,7 +70,8 @@ impl Node {
         let mut messages = messages.fuse();
         let first: Vec<_> = messages.by_ref().take(2).collect().await;
         if let [UploadMessage::Block(block)] = &first[..] {
-            let (block, public) = (block.clone(), self.public_host());
+            let block = block.clone();
+            let public = self.public_host();
             let put = self.write(move |store| {
                 let is_stored = store.put_in_log(&block)?;
                 public.filter(|_| is_stored).inspect(|host| host.on_stored(shorten(&block.cid).as_slice()));
@@ -83,10 +86,14 @@ impl Node {
 
     pub(super) async fn store_upload(&self, messages: BoxStream<'static, UploadMessage>) -> Result<()> {
         let upload = Arc::new(self.store.begin_upload());
-        let (mut messages, mut roots) = (messages.fuse(), UploadRoots::default());
-        let (mut storing, mut last, mut result) = (FuturesUnordered::new(), Vec::new(), Ok(()));
+        let mut messages = messages.fuse();
+        let mut roots = UploadRoots::default();
+        let mut storing = FuturesUnordered::new();
+        let mut last = Vec::new();
+        let mut result = Ok(());
         'batches: while result.is_ok() && !messages.is_done() {
-            let (mut batch, mut bytes) = (Vec::new(), 0);
+            let mut batch = Vec::new();
+            let mut bytes = 0;
             let mut time_is_up = std::pin::pin!(tokio::time::sleep(BATCH_TIME));
             while bytes < BATCH_BYTES && batch.len() < BATCH_BLOCKS {
                 cluster_runtime::select! {
@@ -136,15 +143,13 @@ impl Node {
         let is_small = last_root.is_some()
             && batch.iter().map(|block| block.data.len() as u64).sum::<u64>() <= SMALL_PIN;
         loop {
-            let (put, public) = (
-                Put {
-                    upload: upload.clone(),
-                    blocks: batch.clone(),
-                    last_root,
-                    is_verified: self.is_verified,
-                },
-                self.public_host(),
-            );
+            let put = Put {
+                upload: upload.clone(),
+                blocks: batch.clone(),
+                last_root,
+                is_verified: self.is_verified,
+            };
+            let public = self.public_host();
             let result = match is_small {
                 true => self.unless_hanging(async { Ok(self.small_uploads.call(put).await) }).await?,
                 false => self.write(move |store| put_and_announce(store, public, &[put])).await?.pop(),
@@ -152,7 +157,8 @@ impl Node {
             let Some(need) = result.unwrap_or_else(super::stopped)? else {
                 return Ok(());
             };
-            let (turn, upload) = (self.turn_to_collect(), upload.clone());
+            let turn = self.turn_to_collect();
+            let upload = upload.clone();
             let room = self.run(turn, move |store, cancel| {
                 store.check_rest(upload.forecast(), need, cancel).and_then(|()| store.make_room(need, cancel))
             });

@@ -36,7 +36,8 @@ impl BlockStore {
     ) -> Result<()> {
         let were_unknown = self.has_unknown_pins()?;
         let reloads_before = self.packs()?.reloads();
-        let (mut batch, is_damaged) = (Batch::new(), self.row(META, READ_DAMAGE)?.is_some());
+        let mut batch = Batch::new();
+        let is_damaged = self.row(META, READ_DAMAGE)?.is_some();
         // Also if the pins count as known: an index from a backup may lack a pin whose blocks it has.
         while self.adopt_page(&mut next_page, is_damaged)? {
             cancel.check()?;
@@ -72,7 +73,8 @@ impl BlockStore {
         is_damaged: bool,
     ) -> Result<bool> {
         // Read under the lock, or a root could be adopted right after its unpin, and would be kept for ever.
-        let (_changing, mut batch) = (self.pinning.lock(), Batch::new());
+        let _changing = self.pinning.lock();
+        let mut batch = Batch::new();
         let Some(roots) = next_page()? else { return Ok(false) };
         for (cid, depth) in roots {
             // A block that a pin lacks may be a damaged one, with intact blocks below it that must stay.

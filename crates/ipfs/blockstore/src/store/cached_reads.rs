@@ -32,7 +32,8 @@ struct Known {
 impl BlockStore {
     /// Never blocks. After `None`, the caller must use [`BlockStore::get_and_remember`], which also deals with damage.
     pub(crate) fn get_if_cached(&self, cid: &LongCid) -> Option<Bytes> {
-        let (key, known) = (rows::key_of(cid), self.cached_reads.0.try_read()?);
+        let key = rows::key_of(cid);
+        let known = self.cached_reads.0.try_read()?;
         let location = *known.locations.get(&key).filter(|_| Some(known.epoch) == self.epoch())?;
         let path = known.packs.get(&location.pack)?.clone()?;
         drop(known);

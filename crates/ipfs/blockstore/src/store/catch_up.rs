@@ -39,11 +39,14 @@ impl BlockStore {
     /// Afterwards the disks take new blocks. Only `at_start` can the index lack pins: later ones have rows although their blocks were away.
     pub(super) fn catch_up(&self, surveys: Vec<Survey>, at_start: bool) -> Result<()> {
         let parts = || surveys.iter().flat_map(|survey| &survey.unknown);
-        let (count, bytes) = (parts().count(), parts().map(|(_, part)| part.end - part.start).sum::<u64>());
+        let count = parts().count();
+        let bytes = parts().map(|(_, part)| part.end - part.start).sum::<u64>();
         if count > 0 {
             tracing::info!(target: "node", packs = count, bytes, "reading the packs that the index does not know to their end");
         }
-        let (mut done, mut blocks, mut logged) = (0, 0, OncePer::after(LOG_EVERY, Instant::now()));
+        let mut done = 0;
+        let mut blocks = 0;
+        let mut logged = OncePer::after(LOG_EVERY, Instant::now());
         for survey in &surveys {
             let read = survey.unknown.iter().try_for_each(|(number, part)| {
                 done += part.end - part.start;
@@ -132,7 +135,9 @@ impl BlockStore {
         }
         let known = packs.get(number)?.unwrap_or(Pack { disk: *id, ..Pack::default() });
         packs.set(number, Some(known))?;
-        let (mut batch, mut new, stamp) = (Batch::new(), HashSet::new(), self.due.stamp());
+        let mut batch = Batch::new();
+        let mut new = HashSet::new();
+        let stamp = self.due.stamp();
         for (key, record, source) in &records {
             if new.contains(key) {
                 continue;
@@ -190,14 +195,17 @@ fn scan(
     origin: BlockOrigin,
 ) -> io::Result<(Records, (u64, bool))> {
     let scan = disk.run(Io::Lookup, move |disk| Scan::open(&pack_file::path(&disk.packs, pack), part))?;
-    let (mut state, mut is_done) = ((scan, Vec::new()), false);
+    let mut state = (scan, Vec::new());
+    let mut is_done = false;
     while !is_done {
         (state, is_done) = disk.run(Io::Read(pack), move |_| {
-            let ((mut scan, mut records), mut bytes) = (state, 0);
+            let (mut scan, mut records) = state;
+            let mut bytes = 0;
             while bytes < STEP_BYTES
                 && let Some(Record { offset, key, block }) = scan.next_record()?
             {
-                let (length, is_leaf) = (block.len() as u64, links::is_dag_pb_leaf(block));
+                let length = block.len() as u64;
+                let is_leaf = links::is_dag_pb_leaf(block);
                 bytes += pack_file::record_length(key, length);
                 let source = match origin {
                     BlockOrigin::Stored => Source::Stored,

@@ -24,7 +24,8 @@ impl BlockStore {
             Change::Unpin(_) => &[],
         });
         // The upload is never ended, so the upkeep releases it. By then the pins keep its blocks.
-        let (upload, blocks) = (self.begin_upload().into(), blocks.cloned().collect());
+        let upload = self.begin_upload().into();
+        let blocks = blocks.cloned().collect();
         let put = [Put { upload, blocks, last_root: None, is_verified: false }];
         if !put[0].blocks.is_empty() {
             self.put(&put)?.pop().transpose()?;

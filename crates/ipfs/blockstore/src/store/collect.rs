@@ -160,7 +160,8 @@ impl BlockStore {
             // While this lock is held, no batch of an upload is half done, and no block is lost.
             let packs = self.packs()?;
             if !self.needs_recount()? && !self.must_follow_unclaimed(&packs) {
-                let (ends, reloads) = (packs.ends()?, packs.reloads());
+                let ends = packs.ends()?;
+                let reloads = packs.reloads();
                 let collection = Arc::new(Collection {
                     ends,
                     reloads,
@@ -217,7 +218,8 @@ impl BlockStore {
     ) -> Result<()> {
         let (oldest_of_packs, newest) = self.find_garbage(collection, goal, cancel)?;
         // Of the last unpin that is reached, a pack more than the goal may go. It is of little use once it lacks a part.
-        let (limit, mut chosen_bytes) = (goal.saturating_add(self.space.pack_size()), 0);
+        let limit = goal.saturating_add(self.space.pack_size());
+        let mut chosen_bytes = 0;
         for (_, number) in oldest_of_packs.into_iter().filter(|(oldest, _)| *oldest <= newest) {
             let mut garbage = ledger::of_pack(&*self.index, number)?;
             garbage.retain(|(place, entry)| {
@@ -243,10 +245,13 @@ impl BlockStore {
         goal: u64,
         cancel: &Cancel,
     ) -> Result<(Vec<(u64, u64)>, u64)> {
-        let (mut oldest_of_packs, mut bytes_by_stamp, mut sum) = (Vec::new(), BTreeMap::<u64, u64>::new(), 0);
+        let mut oldest_of_packs = Vec::new();
+        let mut bytes_by_stamp = BTreeMap::<u64, u64>::new();
+        let mut sum = 0;
         for (number, _) in self.loose_packs()? {
             cancel.check()?;
-            let (mut oldest, mut kept) = (None::<u64>, Vec::new());
+            let mut oldest = None::<u64>;
+            let mut kept = Vec::new();
             let mut unclaimed = Vec::new();
             for (place, entry) in ledger::of_pack(&*self.index, number)? {
                 let is_judged = collection.ends.include(place) && collection.only.get().is_none();
@@ -280,7 +285,9 @@ impl BlockStore {
     }
 
     fn remove(&self, collection: &Collection, blocks: &[(Vec<u8>, Location)]) -> Result<Vec<LongCid>> {
-        let (mut packs, mut batch, mut removed) = (self.packs()?, Batch::new(), Vec::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
+        let mut removed = Vec::new();
         if packs.reloads() != collection.reloads {
             let cause = "a write to its index failed during the collection: try again".to_owned();
             return Err(IpfsError::Storage { cause });

@@ -64,7 +64,8 @@ impl BlockStore {
 
     /// Moves the blocks of a sealed pack to `disk`, or to another if that has no room.
     pub(super) fn rewrite(&self, number: u64, disk: &mut Option<u64>, cancel: &Cancel) -> Result<()> {
-        let (mut step, mut bytes) = (Vec::new(), 0);
+        let mut step = Vec::new();
+        let mut bytes = 0;
         for (key, location) in self.blocks_in(number, cancel)? {
             cancel.check()?;
             bytes += location.length;
@@ -82,7 +83,8 @@ impl BlockStore {
     }
 
     fn copy(&self, blocks: Vec<(Vec<u8>, Location, Bytes)>, disk: &mut Option<u64>) -> Result<()> {
-        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
         for (key, location, block) in blocks {
             if let Some(Entry { used, source, .. }) = packs.entry(location.place())? {
                 packs.remove(&key, location, &mut batch)?;
@@ -109,7 +111,8 @@ impl BlockStore {
         entries: &[(Place, Entry)],
         cancel: &Cancel,
     ) -> Result<Vec<(Vec<u8>, Location)>> {
-        let (Some(disk), mut keys) = (self.disk_of(number)?, Vec::new()) else { return Ok(Vec::new()) };
+        let Some(disk) = self.disk_of(number)? else { return Ok(Vec::new()) };
+        let mut keys = Vec::new();
         for step in entries.chunks(STEP_KEYS) {
             let offsets = Vec::from_iter(step.iter().map(|(_, entry)| entry.offset));
             keys.extend(super::survey::look_up(disk, move |folder| {

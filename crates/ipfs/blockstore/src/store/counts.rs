@@ -78,7 +78,8 @@ impl BlockStore {
                 let pin = NodePin::decode(&key[size_of::<u64>()..], &row)?;
                 let blocks = self.walk(&pin, cancel, |_| Ok(()))?;
                 let gives_up_finds = self.has_found_root(&pin)?;
-                let (mut packs, mut batch) = (self.packs()?, Batch::new());
+                let mut packs = self.packs()?;
+                let mut batch = Batch::new();
                 // A failed write may have undone the row, and with it the removal of the pin.
                 if self.row(UNPINS, &key)?.is_none() {
                     continue;
@@ -114,7 +115,8 @@ impl BlockStore {
     }
 
     fn count_pin(&self, pin: NodePin, missing: &mut MissingBlocks, cancel: &Cancel) -> Result<()> {
-        let (mut is_whole, was_whole) = (true, pin.health != Health::Unfinished);
+        let mut is_whole = true;
+        let was_whole = pin.health != Health::Unfinished;
         let blocks = self.walk(&pin, cancel, |visit| {
             is_whole &= matches!(visit, Visit::Stored(..));
             if let Visit::Missing { cid, may_link } = visit
@@ -132,7 +134,8 @@ impl BlockStore {
         // The tracker finishes the other pins, but never pins a surplus copy.
         let is_finished = is_whole && pin.health != Health::Whole && self.is_surplus(&pin.cid)?;
         let _changing = self.pinning.lock();
-        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
         if pin.is_counted || self.stored_pin(&pin.cid)? != Some(pin) {
             return Ok(());
         }
@@ -164,7 +167,8 @@ impl BlockStore {
         reset?;
         self.count_pins(cancel)?;
         // Damage is noted under this lock.
-        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
         if (packs.reloads(), self.figures().damaged_blocks) == before {
             batch.delete(META, RECOUNT);
             tracing::info!(target: "node", "the pins of each block are counted");
@@ -176,7 +180,8 @@ impl BlockStore {
         let mut after = None;
         loop {
             cancel.check()?;
-            let (_changing, mut batch) = (self.pinning.lock(), Batch::new());
+            let _changing = self.pinning.lock();
+            let mut batch = Batch::new();
             let page = self.pins_after(after)?;
             let Some(last) = page.last() else { return Ok(()) };
             after = Some(last.cid);

@@ -198,7 +198,8 @@ impl Disk {
         work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         let Some(threads) = &self.threads else { return self.timed(kind, || work(self)) };
-        let (disk, (sender, result)) = (self.clone(), mpsc::channel());
+        let disk = self.clone();
+        let (sender, result) = mpsc::channel();
         if *self.hangs.borrow() {
             return Err(self.hang_error());
         }
@@ -318,9 +319,11 @@ impl Disk {
     }
 
     pub(super) fn measure(&self) -> io::Result<()> {
-        let (found, device) = (rustix::fs::statvfs(&self.packs)?, self.packs.metadata()?.dev());
+        let found = rustix::fs::statvfs(&self.packs)?;
+        let device = self.packs.metadata()?.dev();
         let mut state = self.state.lock();
-        (state.device, state.size) = (device, found.f_blocks.saturating_mul(found.f_frsize));
+        state.device = device;
+        state.size = found.f_blocks.saturating_mul(found.f_frsize);
         if found.f_flag.contains(StatVfsMountFlags::RDONLY) {
             state.write_error = Some(("it is mounted read-only".to_owned(), state.ticks + 3));
         }
@@ -351,7 +354,8 @@ impl Disk {
     }
 
     fn take_out(&self, cause: &dyn std::fmt::Display, is_late: bool) {
-        let (mut state, cause) = (self.state.lock(), cause.to_string());
+        let mut state = self.state.lock();
+        let cause = cause.to_string();
         if state.id.take().is_some() || state.fault != cause {
             self.log_outage(&cause, is_late);
             state.errors += 1;
@@ -364,7 +368,9 @@ impl Disk {
         if state.is_synced && state.backoff < MAX_BACKOFF {
             state.left_at = state.ticks;
         }
-        (state.fault, state.is_synced, state.has_returned) = (cause, false, false);
+        state.fault = cause;
+        state.is_synced = false;
+        state.has_returned = false;
         state.failing_packs.clear();
         self.shared.has_work.notify_one();
     }
@@ -391,7 +397,8 @@ impl Disk {
             }
             self.hangs.send_replace(hangs);
         }
-        let (Some(threads), disk) = (self.threads.as_ref().filter(|_| is_due), self.clone()) else { return };
+        let Some(threads) = self.threads.as_ref().filter(|_| is_due) else { return };
+        let disk = self.clone();
         threads.spawn_blocking(move || {
             if disk.id().is_some() {
                 _ = disk.timed(Io::Lookup, || disk.probe());

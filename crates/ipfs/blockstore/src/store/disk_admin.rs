@@ -24,8 +24,8 @@ impl BlockStore {
         let mut reports =
             Vec::from_iter(self.disks.all.iter().map(|disk| self.report_of(disk)).chain(removed));
         // The disks share what `storage_max` leaves.
-        let (left, free) =
-            (self.space.left_below_limit(), reports.iter().map(|disk| u128::from(disk.free)).sum::<u128>());
+        let left = self.space.left_below_limit();
+        let free = reports.iter().map(|disk| u128::from(disk.free)).sum::<u128>();
         let is_alone = reports.len() == 1;
         for disk in reports.iter_mut().filter(|_| free > left.into()) {
             disk.free = u64::try_from(u128::from(disk.free) * u128::from(left) / free).unwrap_or(0);
@@ -44,8 +44,9 @@ impl BlockStore {
         let id = self.id_at(disk);
         let free = self.disks.targets().find(|target| Some(target.id) == id).map_or(0, |target| target.room);
         let state = disk.state.lock();
-        let (errors, latency, capacity) =
-            (state.errors, state.latency, disk.config.capacity.unwrap_or(state.size));
+        let errors = state.errors;
+        let latency = state.latency;
+        let capacity = disk.config.capacity.unwrap_or(state.size);
         let fault = match &state.write_error {
             _ if *disk.hangs.borrow() => disk.hang_error().to_string(),
             _ if state.id.is_none() => state.fault.clone(),

@@ -84,7 +84,8 @@ impl DiskList {
                 disk.folder.display()
             )
         };
-        let (path, text) = (node.join(KNOWN_DISKS_FILE), String::from_iter(self.0.iter().map(line)));
+        let path = node.join(KNOWN_DISKS_FILE);
+        let text = String::from_iter(self.0.iter().map(line));
         cluster_runtime::replace_file(&path, 0o600, text.as_bytes())
             .map_err(|error| file_failed(&path, &error))
     }
@@ -128,7 +129,8 @@ pub struct FoundDisks {
 /// # Errors
 /// When the node's list of disks cannot be read.
 pub fn find_disks(folder: &Path) -> Result<FoundDisks> {
-    let (mut present, mut missing) = (BTreeMap::from([(HOME, folder.to_owned())]), BTreeMap::new());
+    let mut present = BTreeMap::from([(HOME, folder.to_owned())]);
+    let mut missing = BTreeMap::new();
     let list = DiskList::read(folder)?;
     for KnownDisk { id, role, folder, .. } in list.0.iter().filter(|disk| disk.id != HOME).cloned() {
         let path = folder.clone();

@@ -64,7 +64,8 @@ impl Disks {
             .into_iter()
             .chain(listed.into_iter().map(|disk| new(disk, false)))
             .collect::<Result<_>>()?;
-        let (list, (totals, writing_list)) = (DiskList::read(&config.folder)?.into(), Default::default());
+        let list = DiskList::read(&config.folder)?.into();
+        let (totals, writing_list) = Default::default();
         let disks = Arc::new(Self {
             home,
             all,
@@ -312,7 +313,8 @@ impl Disks {
 
     pub(super) fn targets(&self) -> impl Iterator<Item = Target> {
         self.in_service().filter_map(|(id, disk)| {
-            let (bytes, role) = (self.totals_of(id).bytes, self.role(id));
+            let bytes = self.totals_of(id).bytes;
+            let role = self.role(id);
             let state = disk.state.lock();
             let is_ready = if id == HOME { self.home_takes_blocks } else { state.is_synced };
             let room = disk
@@ -333,7 +335,8 @@ impl Disks {
 
     /// Returns the room on all disks. That of a file system counts once, and there is none if the index has none.
     pub(super) fn room(&self) -> Result<u64> {
-        let (has_room, mut by_device) = (self.measure_home()? > DISK_RESERVE, BTreeMap::<u64, u64>::new());
+        let has_room = self.measure_home()? > DISK_RESERVE;
+        let mut by_device = BTreeMap::<u64, u64>::new();
         for target in self.targets().filter(|_| has_room) {
             *by_device.entry(target.device).or_default() += target.room;
         }

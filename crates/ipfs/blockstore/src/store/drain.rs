@@ -33,7 +33,8 @@ pub(super) struct Drains {
 
 impl BlockStore {
     pub(super) fn drain_disks(&self, cancel: &Cancel) -> Result<()> {
-        let (disks, removed) = (&self.disks, self.disks.removed());
+        let disks = &self.disks;
+        let removed = self.disks.removed();
         let mut ids = BTreeSet::from_iter(disks.list.lock().0.iter().map(|disk| disk.id));
         ids.retain(|id| match disks.role(*id) {
             Role::InUse => false,
@@ -68,7 +69,8 @@ impl BlockStore {
 
     /// Carries along every kind of state, and the garbage too. Returns what keeps it from going on.
     fn move_packs(&self, id: u64, cancel: &Cancel) -> Result<Vec<String>> {
-        let (packs, began) = (self.packs_where(|pack| pack.disk == id)?, Instant::now());
+        let packs = self.packs_where(|pack| pack.disk == id)?;
+        let began = Instant::now();
         for (number, pack) in packs {
             let fits = || {
                 self.disks
@@ -106,8 +108,8 @@ impl BlockStore {
 
     /// Takes a disk that is out of service out of the index, once nothing needs it. Should it return, its packs are read anew.
     fn forget_disk(&self, id: u64, cancel: &Cancel) -> Result<Vec<String>> {
-        let (left, own) =
-            (self.left_behind(cancel)?, BTreeMap::from_iter(self.packs_where(|pack| pack.disk == id)?));
+        let left = self.left_behind(cancel)?;
+        let own = BTreeMap::from_iter(self.packs_where(|pack| pack.disk == id)?);
         if !left.is_empty() {
             return Ok(left);
         }
@@ -119,7 +121,8 @@ impl BlockStore {
             .take_while(|_| self.disks.totals_of(id).live_blocks > 0)
         {
             cancel.check()?;
-            let (mut packs, mut batch) = (self.packs()?, Batch::new());
+            let mut packs = self.packs()?;
+            let mut batch = Batch::new();
             for (key, row) in page? {
                 let location = Location::decode(&row)?;
                 if own.contains_key(&location.pack) && packs.use_of(location.place())?.is_some() {
@@ -149,7 +152,8 @@ impl BlockStore {
         };
         let mut left = Vec::new();
         for kind in StateKind::ALL {
-            let (mut count, mut example) = (0, String::new());
+            let mut count = 0;
+            let mut example = String::new();
             let mut note = |name: &dyn ToString| (count, example) = (count + 1, name.to_string());
             let what = match kind {
                 StateKind::Pins => {

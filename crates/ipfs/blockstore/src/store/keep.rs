@@ -15,9 +15,12 @@ impl BlockStore {
     /// Walks the DAG as a pin does, and protects its blocks until `root` is pinned.
     pub(crate) fn keep_dag(&self, root: LongCid, denied: &DeniedBlocks, cancel: &Cancel) -> Result<KeptDag> {
         self.check_folder()?;
-        let (upload, epoch) = (self.begin_upload(), self.disks.epoch());
+        let upload = self.begin_upload();
+        let epoch = self.disks.epoch();
         upload.outages.store(self.disks.outages(), Relaxed);
-        let (mut keys, mut bytes, mut first_denied) = (Vec::new(), 0, None);
+        let mut keys = Vec::new();
+        let mut bytes = 0;
+        let mut first_denied = None;
         self.walk_from(root, true, cancel, |visit| match visit {
             Visit::Missing { cid, .. } => Err(IpfsError::MissingBlock(cid.into())),
             Visit::Invalid(error) => Err(error),
@@ -41,7 +44,8 @@ impl BlockStore {
 
     /// `epoch` is from before the walk.
     fn protect(&self, upload: &Upload, keys: &[Vec<u8>], epoch: u64) -> Result<()> {
-        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
         // A collection may have begun since the walk saw them. None begins under this lock.
         let may_be_lost = self.disks.epoch() != epoch || self.collection.lock().is_some();
         for key in keys.iter().filter(|_| may_be_lost) {

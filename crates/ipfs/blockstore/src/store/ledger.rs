@@ -32,7 +32,7 @@ pub(super) enum Use {
     Held,
     /// So many counted pins need it; at least one.
     Pins(u64),
-    /// No counted pin has needed it since this [stamp](super::upkeep::Due::stamp).
+    /// No counted pin has needed it since this [stamp](super::PendingUpkeep::stamp).
     Unpinned(u64),
 }
 
@@ -99,7 +99,8 @@ impl Ledger {
     }
 
     pub(super) fn set(&mut self, index: &dyn Datastore, place: Place, entry: Option<Entry>) -> Result<()> {
-        let (row, within) = (self.row(index, place)?, (place.ordinal % PER_ROW) as usize);
+        let row = self.row(index, place)?;
+        let within = (place.ordinal % PER_ROW) as usize;
         row.entries.resize(row.entries.len().max(within + 1), None);
         (row.entries[within], row.is_changed) = (entry, true);
         Ok(())
@@ -129,7 +130,8 @@ impl Ledger {
 
 /// Reads the committed entries of a pack.
 pub(super) fn of_pack(index: &dyn Datastore, pack: u64) -> Result<Vec<(Place, Entry)>> {
-    let (mut found, prefix) = (Vec::new(), pack.to_be_bytes());
+    let mut found = Vec::new();
+    let prefix = pack.to_be_bytes();
     for page in pages(index, Cursor::prefix(LEDGER, &prefix), MAX_PAGE) {
         for (key, row) in page? {
             let ordinals = rows::number_in(&key[prefix.len()..])? * PER_ROW..;

@@ -52,7 +52,8 @@ impl BlockStore {
             let block = self
                 .disk_of(location.pack)?
                 .and_then(|disk| pack_file::read(disk, Io::Lookup, key, location).ok()?);
-            let (mut packs, mut batch) = (self.packs()?, Batch::new());
+            let mut packs = self.packs()?;
+            let mut batch = Batch::new();
             match (self.locate(key)?, block) {
                 (Some(_), _) => {}
                 (None, Some(block)) => packs.append(
@@ -72,7 +73,8 @@ impl BlockStore {
     /// Forgets the lost blocks, once no pin needs them. Stops if more are lost, for which that is not known.
     pub(super) fn forget_lost(&self) -> Result<()> {
         for page in pages(&*self.index, Cursor::all(LOST), MAX_PAGE) {
-            let (mut packs, mut batch) = (self.packs()?, Batch::new());
+            let mut packs = self.packs()?;
+            let mut batch = Batch::new();
             if !self.needs_recount()? {
                 page?.into_iter().for_each(|(key, _)| batch.delete(LOST, key));
                 packs.commit(batch, Durability::Lazy)?;

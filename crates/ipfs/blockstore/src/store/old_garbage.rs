@@ -78,7 +78,8 @@ impl BlockStore {
                     packs.commit(Batch::new(), Durability::Lazy)
                 })?
                 .are_links_known();
-        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
         if are_links_known && faults(&packs) == before {
             packs.change(aborted.iter(), |used| {
                 if used == Use::Unpinned(ABORTED) { Use::Unpinned(ABORTED + 1) } else { used }

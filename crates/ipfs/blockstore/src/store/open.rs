@@ -7,11 +7,11 @@ use super::{
     pack_file,
     packs::Packs,
     pages,
+    pending_upkeep::PendingUpkeep,
     put_log::PutLog,
     rows::{self, FORMAT, LEDGER, LOCATIONS, LOST, Location, META, PINS, RECOUNT, UNCOUNTED, UPLOADS},
     space::Space,
     stamping::Stamping,
-    upkeep::PendingUpkeep,
     uploads::Uploads,
 };
 use super::{catch_up::unless_disk_fails, disks::Disks};
@@ -43,7 +43,8 @@ impl BlockStore {
         config: NodeConfig,
         open_index: impl Fn(&Path) -> std::result::Result<Arc<dyn Datastore>, E>,
     ) -> Result<Self> {
-        let (index, old) = (config.folder.join(INDEX), config.folder.join(OLD_INDEX));
+        let index = config.folder.join(INDEX);
+        let old = config.folder.join(OLD_INDEX);
         let open_once = || Self::open_with(config.clone(), || open_index(&index).map_err(Into::into));
         // On a full disk, the new index needs the room of the old one.
         let open = || match open_once() {
@@ -65,7 +66,8 @@ impl BlockStore {
         config: NodeConfig,
         open_index: impl FnOnce() -> std::result::Result<Arc<dyn Datastore>, StoreError>,
     ) -> Result<Self> {
-        let (folder, index_folder) = (config.folder.join(PACKS_FOLDER), config.folder.join(INDEX));
+        let folder = config.folder.join(PACKS_FOLDER);
+        let index_folder = config.folder.join(INDEX);
         cluster_runtime::make_private_folder(&folder).map_err(|error| file_failed(&folder, &error))?;
         let index = open_index().map_err(index_failed)?;
         let format = index.snapshot().and_then(|view| view.get(META, FORMAT)).map_err(index_failed)?;
@@ -92,10 +94,8 @@ impl BlockStore {
         let disks = Disks::open(&config)?;
         let space = Arc::new(Space::new(&config, disks.clone(), &*index)?);
         let packs = Mutex::new(Packs::open(disks.clone(), index.clone(), space.clone())?);
-        let (uploads, due) = (
-            Uploads::open(&*index)?,
-            PendingUpkeep::new(super::meta_number(&*index, super::rows::OLD_GARBAGE)?.unwrap_or(0)),
-        );
+        let uploads = Uploads::open(&*index)?;
+        let due = PendingUpkeep::new(super::meta_number(&*index, super::rows::OLD_GARBAGE)?.unwrap_or(0));
         let (pinning, collection, wanted) = Default::default();
         let log = PutLog::open(&folder)?;
         let stamping = Stamping::open(&*index, config.store_runs.clone())?;
@@ -187,10 +187,12 @@ fn write_ledger(index: &dyn Datastore, scratch: &Path) -> Result<()> {
     }
     let mut sorted = by_place.finish().map_err(sort_failed)?.peekable();
     while sorted.peek().is_some() {
-        let (mut ledger, mut batch) = (Ledger::default(), Batch::new());
+        let mut ledger = Ledger::default();
+        let mut batch = Batch::new();
         for row in sorted.by_ref().take(MAX_PAGE) {
             let (key, row) = row.map_err(failed)?;
-            let (location, size) = (Location::decode(&row)?, rows::number_in(&key[2 * size_of::<u64>()..])?);
+            let location = Location::decode(&row)?;
+            let size = rows::number_in(&key[2 * size_of::<u64>()..])?;
             ledger.set(
                 index,
                 location.place(),

@@ -42,7 +42,9 @@ const LENGTHS_AT_ONCE: usize = 128;
 /// # Errors
 /// When `to` is not empty, or a disk fails. If that is one of the node, all that can be read is copied first.
 pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
-    let (node, from, partial) = (from, from.join(PACKS_FOLDER), to.join(PARTIAL));
+    let node = from;
+    let from = from.join(PACKS_FOLDER);
+    let partial = to.join(PARTIAL);
     // Nothing is created if there is no node.
     fs::read_dir(&from).map_err(|error| file_failed(&from, &error))?;
     let mut disks = find_disks(node)?;
@@ -56,9 +58,11 @@ pub fn back_up(from: &Path, to: &Path) -> Result<u64> {
     File::create(&stamp).map_err(|error| file_failed(&stamp, &error))?;
     // First, because its blocks move to the packs.
     let log = disks.copy(&from.join(put_log::NAME), &partial.join(put_log::NAME))?;
-    let (mut copied, mut logged) = (BTreeMap::new(), OncePer::after(LOG_EVERY, Instant::now()));
+    let mut copied = BTreeMap::new();
+    let mut logged = OncePer::after(LOG_EVERY, Instant::now());
     loop {
-        let (listed, mut has_vanished) = (disks.list_until_stable(), false);
+        let listed = disks.list_until_stable();
+        let mut has_vanished = false;
         for (done, (&number, (path, length))) in listed.iter().enumerate() {
             if copied.get(&number) != Some(length) {
                 match disks.copy(path, &pack_file::path(&partial, number))? {
@@ -129,7 +133,8 @@ impl FoundDisks {
         {
             return Ok(Some(0));
         }
-        let (paths, (sender, result)) = ([from, to].map(Path::to_owned), mpsc::channel());
+        let paths = [from, to].map(Path::to_owned);
+        let (sender, result) = mpsc::channel();
         std::thread::spawn(move || sender.send(copy(&paths[0], &paths[1])));
         loop {
             match result.recv_timeout(PROBE_EVERY) {
@@ -146,7 +151,8 @@ impl FoundDisks {
                 Err(error) => return Err(super::failed(error)),
             }
             // The target may be the slow one.
-            let (source, done) = (from.to_owned(), to.metadata().map_or(0, |file| file.len()));
+            let source = from.to_owned();
+            let done = to.metadata().map_or(0, |file| file.len());
             if let Err(error) = unless_hanging(move || Ok(probe(&source, done))) {
                 self.present.retain(|other| other != disk);
                 break self.missing.push((disk.to_owned(), error.to_string()));
@@ -160,7 +166,8 @@ impl FoundDisks {
 fn list(folder: &Path, packs: &mut BTreeMap<u64, (PathBuf, u64)>) -> io::Result<()> {
     let path = folder.to_owned();
     for numbers in unless_hanging(move || pack_file::numbers(&path))?.chunks(LENGTHS_AT_ONCE) {
-        let (path, numbers) = (folder.to_owned(), numbers.to_vec());
+        let path = folder.to_owned();
+        let numbers = numbers.to_vec();
         let lengths = unless_hanging(move || Ok(pack_file::lengths(&path, numbers)))?;
         packs.extend(
             lengths.into_iter().map(|(number, length)| (number, (pack_file::path(folder, number), length))),
@@ -197,7 +204,8 @@ fn copy(from: &Path, to: &Path) -> io::Result<Copied> {
 
 /// Goes on with a copy that has failed, and leaves out the bad sectors. The blocks after them are found again.
 fn salvage(source: &File, copy: &File, length: u64) -> io::Result<Copied> {
-    let (mut buffer, mut copied) = (vec![0; SALVAGE_BYTES], Copied::Whole(length));
+    let mut buffer = vec![0; SALVAGE_BYTES];
+    let mut copied = Copied::Whole(length);
     for offset in (copy.metadata()?.len()..length).step_by(SALVAGE_BYTES) {
         let piece = &mut buffer[..(length - offset).min(SALVAGE_BYTES as u64) as usize];
         match source.read_exact_at(piece, offset) {

@@ -80,7 +80,8 @@ pub(super) fn read(
     key: &[u8],
     Location { pack, offset, length, .. }: Location,
 ) -> Result<Option<Bytes>> {
-    let (length, key) = (record_length(key, length), key.to_vec());
+    let length = record_length(key, length);
+    let key = key.to_vec();
     let read = disk.run(kind, move |disk| {
         let file = File::open(path(&disk.packs, pack))?;
         let prefetch = disk.state.lock().prefetch.clone();

@@ -51,7 +51,8 @@ impl Scan {
             if is_after_damage && !matches(key, block) {
                 continue;
             }
-            let (key_length, length) = (key.len(), HEADER + key.len() + block.len());
+            let key_length = key.len();
+            let length = HEADER + key.len() + block.len();
             self.damaged += offset - self.rest.start;
             self.rest.start = offset + length as u64;
             let (key, block) = self.bytes_at(offset)?[HEADER..length].split_at(key_length);

@@ -169,7 +169,8 @@ impl Packs {
     pub(super) fn drop_uncommitted(&mut self) -> Result<()> {
         for (&number, &id) in &self.unsynced {
             let Some(disk) = self.disks.with_id(id) else { continue };
-            let (path, pack) = (pack_file::path(&disk.packs, number), stored(&*self.index, number)?);
+            let path = pack_file::path(&disk.packs, number);
+            let pack = stored(&*self.index, number)?;
             let dropped = disk.run(Io::Write, move |_| match (pack, path.metadata()) {
                 (None, Ok(_)) => fs::remove_file(&path),
                 (Some(pack), Ok(file)) if file.len() > pack.bytes => {
@@ -312,8 +313,8 @@ impl Packs {
         (used, source): (Use, Source),
         batch: &mut Batch,
     ) -> Result<()> {
-        let (pack, size) =
-            (self.get(record.pack)?.unwrap_or_default(), pack_file::record_length(key, record.length));
+        let pack = self.get(record.pack)?.unwrap_or_default();
+        let size = pack_file::record_length(key, record.length);
         let location = Location { ordinal: pack.blocks, ..record };
         self.set(record.pack, Some(Pack { blocks: pack.blocks + 1, bytes: record.offset + size, ..pack }))?;
         batch.put(LOCATIONS, key, location.encode());

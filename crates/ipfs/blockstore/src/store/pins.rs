@@ -54,7 +54,8 @@ impl BlockStore {
         cancel: &Cancel,
         durability: Durability,
     ) -> Result<()> {
-        let (wanted, uploads) = (NodePin::unfinished(cid, depth), self.uploads_of(&lengthen(&cid))?);
+        let wanted = NodePin::unfinished(cid, depth);
+        let uploads = self.uploads_of(&lengthen(&cid))?;
         if uploads.is_empty() && self.pin_status(&cid)? == wanted.status {
             return Ok(());
         }

@@ -67,7 +67,8 @@ impl Prefetch {
         wanted: Range<u64>,
         read: impl FnOnce() -> T,
     ) -> T {
-        let (run, length) = ((number, (wanted.end - 1) / RUN), wanted.end - wanted.start);
+        let run = (number, (wanted.end - 1) / RUN);
+        let length = wanted.end - wanted.start;
         if length < MIN_BLOCK {
             return read();
         }
@@ -78,13 +79,16 @@ impl Prefetch {
             && is_cached(run)
                 .map_or_else(|| is_cached((number, run.1.wrapping_sub(1))).is_some(), |cached| !cached)
         {
-            let (began, bytes) = (Instant::now(), read_run(file, run.1 * RUN));
+            let began = Instant::now();
+            let bytes = read_run(file, run.1 * RUN);
             self.recent.lock().record(run, true, bytes, began.elapsed());
         }
         let was_cached = is_cached(run) == Some(true);
         arm.take_if(|_| was_cached);
-        let (began, result) = (Instant::now(), read());
-        let (took, mut recent) = (began.elapsed(), self.recent.lock());
+        let began = Instant::now();
+        let result = read();
+        let took = began.elapsed();
+        let mut recent = self.recent.lock();
         let is_evicted = was_cached && took >= SEEK;
         if !was_cached || is_evicted {
             // The kernel has probably dropped the following runs too.
@@ -100,7 +104,9 @@ fn read_run(file: &File, start: u64) -> u64 {
     // The kernel's own read-ahead would go on beyond the run later, at the cost of two more seeks.
     #[cfg(target_os = "linux")]
     let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::Random);
-    let (began, mut piece, mut done) = (Instant::now(), vec![0; PIECE], 0);
+    let began = Instant::now();
+    let mut piece = vec![0; PIECE];
+    let mut done = 0;
     while done < RUN
         && began.elapsed() < RUN_LIMIT
         && let Ok(length @ 1..) = file.read_at(&mut piece, start + done)

@@ -16,7 +16,8 @@ use std::sync::{Arc, atomic::Ordering::SeqCst};
 impl BlockStore {
     /// Fails if the node's folder was deleted or unmounted.
     pub(crate) fn check_folder(&self) -> Result<()> {
-        let (home, index) = (&self.disks.home, self.config.folder.join(INDEX));
+        let home = &self.disks.home;
+        let index = self.config.folder.join(INDEX);
         match home.timed(Io::Lookup, || [&home.packs, &index].into_iter().find(|path| !path.is_dir())) {
             None => Ok(()),
             Some(path) => Err(IpfsError::Storage {

@@ -56,8 +56,10 @@ impl BlockStore {
         prepared: &[Result<Vec<Record<'_>>>],
         packs: &mut Packs,
     ) -> Result<Vec<Result<Option<Need>>>> {
-        let (mut batch, mut appended) = (Batch::new(), HashSet::new());
-        let (mut results, mut ending) = (Vec::new(), Vec::new());
+        let mut batch = Batch::new();
+        let mut appended = HashSet::new();
+        let mut results = Vec::new();
+        let mut ending = Vec::new();
         for (Put { upload, blocks, last_root, .. }, records) in puts.iter().zip(prepared) {
             let result = match last_root
                 .map_or(Ok(()), |_| self.check_batches(upload))

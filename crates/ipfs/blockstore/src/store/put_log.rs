@@ -60,7 +60,9 @@ impl PutLog {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             read => read.map_err(|error| file_failed(&path, &error))?,
         };
-        let (mut blocks, mut end, mut is_damaged) = (BTreeMap::new(), 0, false);
+        let mut blocks = BTreeMap::new();
+        let mut end = 0;
+        let mut is_damaged = false;
         // No record begins with a zero.
         for (offset, byte) in bytes.iter().enumerate() {
             if offset < end || *byte == 0 {
@@ -169,7 +171,8 @@ impl BlockStore {
             return Err(self.no_space());
         }
         blocks.keys().try_for_each(|key| self.drop_if_damaged(key))?;
-        let (mut packs, mut batch) = (self.packs()?, Batch::new());
+        let mut packs = self.packs()?;
+        let mut batch = Batch::new();
         for (key, block) in &*blocks {
             self.add_upload_of(key, &mut batch);
             if self.locate_and_keep(key)?.is_none() {

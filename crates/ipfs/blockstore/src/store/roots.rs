@@ -38,7 +38,8 @@ impl BlockStore {
         root: Option<KeptRoot>,
         durability: Durability,
     ) -> Result<()> {
-        let (mut batch, key) = (Batch::new(), [PREFIX, name.as_bytes()].concat());
+        let mut batch = Batch::new();
+        let key = [PREFIX, name.as_bytes()].concat();
         match &root {
             Some(KeptRoot { cid, note }) => {
                 batch.put(META, key, RowWriter::new(VERSION).bytes(&cid.to_bytes()).bytes(note).finish());

@@ -127,7 +127,10 @@ impl Location {
 
     pub(super) fn decode(row: &[u8]) -> Result<Self> {
         decode(row, |row| {
-            let (pack, ordinal, offset, length) = (row.int()?, row.int()?, row.int()?, row.int()?);
+            let pack = row.int()?;
+            let ordinal = row.int()?;
+            let offset = row.int()?;
+            let length = row.int()?;
             Some(Self { pack, ordinal, offset, length, is_leaf: row.byte()? == 1 })
         })
     }
@@ -214,7 +217,8 @@ impl DiskTotals {
         add(&mut self.live_blocks, pack.live_blocks);
         add(&mut self.garbage_bytes, pack.unpinned_bytes + pack.dead_bytes());
         add(&mut self.unclaimed_bytes, pack.unclaimed_bytes);
-        (self.largest, self.last) = (self.largest.max(pack.bytes), self.last.max(number));
+        self.largest = self.largest.max(pack.bytes);
+        self.last = self.last.max(number);
     }
 
     pub(super) fn encode(all: &BTreeMap<u64, Self>) -> Vec<u8> {
@@ -241,8 +245,14 @@ impl DiskTotals {
 
     pub(super) fn decode(row: &[u8]) -> Result<BTreeMap<u64, Self>> {
         let next = |row: &mut RowReader<'_>| {
-            let (id, packs, bytes, live_blocks) = (row.int()?, row.int()?, row.int()?, row.int()?);
-            let (garbage_bytes, largest, last, version) = (row.int()?, row.int()?, row.int()?, row.int()?);
+            let id = row.int()?;
+            let packs = row.int()?;
+            let bytes = row.int()?;
+            let live_blocks = row.int()?;
+            let garbage_bytes = row.int()?;
+            let largest = row.int()?;
+            let last = row.int()?;
+            let version = row.int()?;
             Some((
                 id,
                 Self {

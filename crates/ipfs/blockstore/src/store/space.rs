@@ -90,7 +90,8 @@ impl Space {
 
     /// Returns what is used, and what uploads may use at most.
     pub(super) fn used_and_limit(&self) -> Result<(u64, u64)> {
-        let (used, room) = (self.used(), self.disks.room()?);
+        let used = self.used();
+        let room = self.disks.room()?;
         Ok((used, self.limit.min(used + room).saturating_sub(self.reserve())))
     }
 
@@ -150,7 +151,8 @@ impl BlockStore {
         _ = self.empty_log();
         self.release_aborted();
         self.space.measure_index(&*self.index)?;
-        let (garbage, (used, limit)) = (self.collectable_bytes()?, self.space.used_and_limit()?);
+        let garbage = self.collectable_bytes()?;
+        let (used, limit) = self.space.used_and_limit()?;
         let repo_size = used.saturating_sub(garbage);
         Ok(RepoStat { repo_size, storage_max: limit.max(repo_size) })
     }

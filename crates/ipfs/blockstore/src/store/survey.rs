@@ -51,13 +51,16 @@ pub(super) fn lengths(disk: &Arc<Disk>, numbers: &[u64]) -> Result<BTreeMap<u64,
 impl BlockStore {
     /// Nothing may write to the disk meanwhile. Notes the packs that the operator has moved here from another disk.
     pub(super) fn survey(&self, id: u64, disk: &Arc<Disk>) -> Result<Survey> {
-        let (totals, version) = (self.disks.totals_of(id), look_up(disk, pack_file::folder_version)?);
+        let totals = self.disks.totals_of(id);
+        let version = look_up(disk, pack_file::folder_version)?;
         let is_unchanged = totals.packs > FEW_PACKS as u64 && totals.version == version && !totals.is_dirty;
         let found = lengths(
             disk,
             &if is_unchanged { vec![totals.last] } else { look_up(disk, pack_file::numbers)? },
         )?;
-        let (mut unknown, mut short, mut known) = (Vec::new(), Vec::new(), 0);
+        let mut unknown = Vec::new();
+        let mut short = Vec::new();
+        let mut known = 0;
         for (&number, &length) in &found {
             self.packs.lock().reserve_number(number);
             match packs::stored(&*self.index, number)? {

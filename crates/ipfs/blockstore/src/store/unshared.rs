@@ -13,8 +13,9 @@ impl BlockStore {
     pub(crate) fn unshared_bytes(&self, cid: &Cid, cancel: &Cancel) -> Result<Option<u64>> {
         let Some(pin) = self.stored_pin(cid)?.filter(|pin| pin.is_counted) else { return Ok(None) };
         let is_recursive = pin.status == IpfsPinStatus::Recursive;
-        let (mut walk, mut seen, mut bytes) =
-            (Walk::new(cid_format::lengthen(cid), is_recursive).repeating(), Marks::default(), 0);
+        let mut walk = Walk::new(cid_format::lengthen(cid), is_recursive).repeating();
+        let mut seen = Marks::default();
+        let mut bytes = 0;
         while let Some(cid) = walk.next() {
             cancel.check()?;
             if walk.follow_inlined(&cid).map_err(bad_content)? {

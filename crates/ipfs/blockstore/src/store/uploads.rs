@@ -145,7 +145,8 @@ impl BlockStore {
         let number = self.uploads.next_number.fetch_add(1, Relaxed);
         running.insert(number);
         drop(running);
-        let (running, aborted) = (self.uploads.running.clone(), self.uploads.aborted.clone());
+        let running = self.uploads.running.clone();
+        let aborted = self.uploads.aborted.clone();
         let (batches, is_complete, forecast) = Default::default();
         Upload {
             disk: Mutex::default(),
@@ -253,7 +254,8 @@ impl BlockStore {
     ) -> Result<()> {
         let (running, next_number) = {
             // Under these locks, each upload with a lower number runs or has its row.
-            let (_packs, running) = (self.packs.lock(), self.uploads.running.lock());
+            let _packs = self.packs.lock();
+            let running = self.uploads.running.lock();
             (running.clone(), self.uploads.next_number.load(Relaxed))
         };
         let from = Included(cursor.next_number.to_be_bytes().to_vec());

@@ -46,7 +46,8 @@ impl BlockStore {
     ) -> Result<Marks> {
         // Marks take less memory than the CIDs that the walk would keep. The same bytes have other links in another codec.
         let mut followed: HashMap<u64, Marks> = HashMap::new();
-        let (mut walk, mut stored) = (Walk::new(root, is_recursive).repeating(), Marks::default());
+        let mut walk = Walk::new(root, is_recursive).repeating();
+        let mut stored = Marks::default();
         while let Some(cid) = walk.next() {
             cancel.check()?;
             let may_link = walk.needs_bytes_of(&cid);

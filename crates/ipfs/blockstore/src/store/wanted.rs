@@ -201,7 +201,8 @@ impl BlockStore {
     fn keep(&self, pinset: &Pinset, mut keys: Vec<PinKey>) -> Result<()> {
         keys.sort_unstable();
         keys.dedup();
-        let (tracked, mut inputs) = (pinset.view(|view| read::tracked_pins(view, keys))?, Vec::new());
+        let tracked = pinset.view(|view| read::tracked_pins(view, keys))?;
+        let mut inputs = Vec::new();
         for Tracked { key, row, .. } in tracked.iter().filter(|it| it.row.state == TrackedState::Remote) {
             inputs.push(TrackerInput::Found { key: key.clone() });
             // A follower counts the copy against its limit.
@@ -216,7 +217,8 @@ impl BlockStore {
         // A block that a pin lacks may be a damaged one, with intact blocks below it that must stay.
         let health = if self.row(META, READ_DAMAGE)?.is_some() { Health::Broken } else { Health::Unfinished };
         // Read again under the lock, or a root could be pinned right after its unpin, and would be kept for ever.
-        let (_changing, mut batch) = (self.pinning.lock(), Batch::new());
+        let _changing = self.pinning.lock();
+        let mut batch = Batch::new();
         let keys = Vec::from_iter(tracked.iter().map(|tracked| tracked.key.clone()));
         for (before, row) in tracked.iter().zip(pinset.view(|view| read::tracker_rows(view, &keys))?) {
             let (Some(pin), Some(row)) = (&before.pin, row) else { continue };

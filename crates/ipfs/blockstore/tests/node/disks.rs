@@ -37,7 +37,8 @@ impl Server {
 
     /// Returns a node with one file on each of two disks.
     async fn filled(&self) -> (Node, [FileBlocks; 2]) {
-        let (node, files) = (self.open("a b"), [1, 2].map(|seed| file(seed, 200)));
+        let node = self.open("a b");
+        let files = [1, 2].map(|seed| file(seed, 200));
         for file in &files {
             file.add(&node).await.unwrap();
         }
@@ -77,7 +78,9 @@ async fn until(node: &Node, holds: impl Fn(&[DiskStatus]) -> bool) {
 
 #[tokio::test]
 async fn a_node_gains_disks_without_copying_and_a_pin_may_be_larger_than_each() {
-    let (server, old, large) = (Server::new(), file(1, 5), FileBlocks::random(2, 100, 256 << 10).unwrap());
+    let server = Server::new();
+    let old = file(1, 5);
+    let large = FileBlocks::random(2, 100, 256 << 10).unwrap();
     old.add(&server.open("")).await.unwrap();
     let node = server.open("a=20MB b=20MB");
     let before = node.disks()[0].bytes;
@@ -137,7 +140,8 @@ async fn a_replaced_disk_is_listed_until_its_pins_are_back() {
 
 #[tokio::test]
 async fn a_drain_outlasts_a_crash_and_takes_unpinned_uploads_along() {
-    let (server, unpinned) = (Server::new(), file(3, 5));
+    let server = Server::new();
+    let unpinned = file(3, 5);
     let (node, [on_a, on_b]) = server.filled().await;
     unpinned.put(&node).await.unwrap();
     node.change_disk(DiskAction::Drain, server.path("a")).await.unwrap();
@@ -162,7 +166,8 @@ async fn a_backup_and_a_new_index_cover_all_disks_also_one_that_comes_late() {
     back_up(&server.path("node"), &server.path("backup")).unwrap();
     fs::remove_dir_all(server.path("node/index")).unwrap();
     server.unmount("b");
-    let (node, copy) = (server.open("a b"), open(&server.path("backup")));
+    let node = server.open("a b");
+    let copy = open(&server.path("backup"));
     let mut pins = Some(Vec::from_iter(files.iter().map(|file| (file.root, PinDepth::RECURSIVE))));
     node.adopt_pins(move || Ok(pins.take())).await.unwrap();
     server.mount("away", "b");
@@ -193,9 +198,10 @@ async fn packs_may_be_moved_or_copied_by_hand_but_the_disk_of_another_peer_is_re
 #[tokio::test]
 async fn a_node_that_is_full_of_garbage_makes_room_for_what_a_dead_disk_had() {
     for is_aborted in [false, true] {
-        let (server, large) =
-            (Server::new(), |seed, chunks| FileBlocks::random(seed, chunks, 256 << 10).unwrap());
-        let (node, on_a) = (server.open("a=30MB b=30MB"), large(1, 48));
+        let server = Server::new();
+        let large = |seed, chunks| FileBlocks::random(seed, chunks, 256 << 10).unwrap();
+        let node = server.open("a=30MB b=30MB");
+        let on_a = large(1, 48);
         on_a.add(&node).await.unwrap();
         let garbage = large(2, if is_aborted { 200 } else { 48 });
         assert_eq!(garbage.add(&node).await.is_err(), is_aborted);
@@ -211,7 +217,9 @@ async fn a_node_that_is_full_of_garbage_makes_room_for_what_a_dead_disk_had() {
 
 #[tokio::test]
 async fn a_copy_of_the_node_gets_no_disk_and_a_lost_folder_makes_no_mount_point_a_new_disk() {
-    let (server, id, kept) = (Server::new(), cluster_core::PeerId::random(), file(1, 5));
+    let server = Server::new();
+    let id = cluster_core::PeerId::random();
+    let kept = file(1, 5);
     let disks = ["a", "b"].map(|name| NodeDisk { folder: server.path(name), capacity: None });
     let open = |name| {
         try_open(&server.path(name), |config| (config.id, config.disks) = (id, disks.to_vec())).unwrap()
@@ -230,12 +238,14 @@ async fn a_copy_of_the_node_gets_no_disk_and_a_lost_folder_makes_no_mount_point_
 
 #[tokio::test]
 async fn a_crash_between_the_first_marker_and_its_entry_leaves_the_other_disks_new() {
-    let (server, id) = (Server::new(), cluster_core::PeerId::random());
+    let server = Server::new();
+    let id = cluster_core::PeerId::random();
     let disks = ["a", "b"].map(|name| NodeDisk { folder: server.path(name), capacity: None });
     let open = |disks: &[NodeDisk]| {
         try_open(&server.path("node"), |config| (config.id, config.disks) = (id, disks.to_vec())).unwrap()
     };
-    let (marker, list) = (server.path("a/cluster-disk"), server.path("node/known-disks"));
+    let marker = server.path("a/cluster-disk");
+    let list = server.path("node/known-disks");
     // A folder in the place of the marker keeps the list as it is while the marker is written.
     fs::create_dir_all(&marker).unwrap();
     assert_eq!(open(&disks[..1]).disks()[1].status, DiskStatus::Failed);
@@ -263,7 +273,8 @@ async fn a_backup_goes_on_past_a_disk_that_hangs_and_an_unreadable_pack() {
 
 /// Returns a node with an unpinned file, whose root is on `a` and whose leaves are old garbage on `b`.
 async fn with_split_garbage(server: &Server) -> (Node, FileBlocks) {
-    let (node, split) = (server.open("a=20MB b=20MB"), FileBlocks::random(1, 8, 256 << 10).unwrap());
+    let node = server.open("a=20MB b=20MB");
+    let split = FileBlocks::random(1, 8, 256 << 10).unwrap();
     node.put_blocks(stream::iter(split.blocks.last().cloned()).boxed()).await.unwrap();
     split.add(&node).await.unwrap();
     node.unpin(split.root).await.unwrap();
@@ -378,14 +389,16 @@ fn planners_of_all_releases_move_a_pin_off_a_full_disk_but_not_off_a_late_one() 
 
 #[tokio::test]
 async fn the_disks_together_promise_no_more_than_the_limit() {
-    let (server, limit) = (Server::new(), 500_000_000);
+    let server = Server::new();
+    let limit = 500_000_000;
     let disks = ["a", "b"].map(|name| NodeDisk { folder: server.path(name), capacity: None });
     let node = try_open(&server.path("node"), |config| {
         (config.disks, config.storage_max) = (disks.to_vec(), Some(limit))
     })
     .unwrap();
     file(1, 200).add(&node).await.unwrap();
-    let (stat, disks) = (node.repo_stat().await.unwrap(), node.disks());
+    let stat = node.repo_stat().await.unwrap();
+    let disks = node.disks();
     let free = disks.iter().map(|disk| disk.free).sum::<u64>();
     assert!(free.abs_diff(stat.storage_max - stat.repo_size) < 1 << 20, "{stat:?} {disks:?}");
     assert!(disks.iter().all(|disk| disk.capacity <= limit), "{disks:?}");

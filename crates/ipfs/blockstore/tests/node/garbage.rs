@@ -105,7 +105,9 @@ async fn a_little_garbage_in_each_pack_makes_room_too() {
 #[tokio::test]
 async fn a_lowered_limit_takes_garbage() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, old, new) = (open(folder.path()), large(1, 8), large(2, 2));
+    let node = open(folder.path());
+    let old = large(1, 8);
+    let new = large(2, 2);
     for file in [&old, &new] {
         file.add(&node).await.unwrap();
         node.unpin(file.root).await.unwrap();
@@ -119,7 +121,8 @@ async fn a_lowered_limit_takes_garbage() {
 #[tokio::test]
 async fn a_partial_copy_is_neither_offered_nor_taken_until_it_is_unpinned() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, mut partial) = (open_small(folder.path(), 16), large(1, 6));
+    let node = open_small(folder.path(), 16);
+    let mut partial = large(1, 6);
     partial.blocks.remove(0);
     partial.add(&node).await.unwrap_err();
     release_all(&node).await;
@@ -139,7 +142,9 @@ async fn a_partial_copy_is_neither_offered_nor_taken_until_it_is_unpinned() {
 #[tokio::test]
 async fn a_pin_that_fails_at_an_invalid_block_keeps_the_others() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, invalid, valid) = (open(folder.path()), file(1, 1), file(2, 3));
+    let node = open(folder.path());
+    let invalid = file(1, 1);
+    let valid = file(2, 3);
     let links =
         [Cid::new_v1(0x71, *invalid.root.hash()), valid.root].map(|cid| format!(r#"{{"/":"{cid}"}}"#));
     let list = format!("[{}]", links.join(","));
@@ -157,7 +162,8 @@ async fn a_pin_that_fails_at_an_invalid_block_keeps_the_others() {
 #[tokio::test]
 async fn an_upload_that_a_crash_has_interrupted_is_garbage_at_once() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, file) = (open(folder.path()), file(1, 3));
+    let node = open(folder.path());
+    let file = file(1, 3);
     let unended = node.stage();
     unended.put(file.blocks.clone()).await.unwrap();
     node.close().unwrap();
@@ -168,7 +174,8 @@ async fn an_upload_that_a_crash_has_interrupted_is_garbage_at_once() {
 #[tokio::test]
 async fn the_pieces_of_a_series_end_with_the_latest() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, label) = (open(folder.path()), lengthen(&"bafkqablbmrxxa5a".parse::<Cid>().unwrap()));
+    let node = open(folder.path());
+    let label = lengthen(&"bafkqablbmrxxa5a".parse::<Cid>().unwrap());
     for seed in 0..3 {
         let blocks = file(seed, 2).blocks.into_iter().map(UploadMessage::Block);
         let root = UploadMessage::Root { cid: label, is_partial: true };
@@ -192,7 +199,8 @@ async fn a_collection_keeps_exactly_the_blocks_of_the_pins_in_a_long_run() {
 
 async fn compare_with_the_model(steps: u32) {
     let folder = tempfile::tempdir().unwrap();
-    let (mut node, mut dice) = (open(folder.path()), Dice::new(11));
+    let mut node = open(folder.path());
+    let mut dice = Dice::new(11);
     let mut make = || {
         let bytes: Vec<u8> = (0..12).flat_map(|_| random_bytes(dice.below(60), 100)).collect();
         FileBlocks::of(&bytes, 100).unwrap()
@@ -234,7 +242,9 @@ async fn compare_with_the_model(steps: u32) {
 #[tokio::test]
 async fn a_collection_reads_no_pinned_block_and_a_repaired_block_stays_pinned() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, kept, garbage) = (open(folder.path()), file(1, 200), file(2, 3));
+    let node = open(folder.path());
+    let kept = file(1, 200);
+    let garbage = file(2, 3);
     kept.add(&node).await.unwrap();
     garbage.add(&node).await.unwrap();
     node.unpin(garbage.root).await.unwrap();

@@ -39,7 +39,8 @@ async fn is_pinned(node: &Node, file: &FileBlocks) -> bool {
 }
 
 async fn set_mfs(node: &Node, file: &FileBlocks) {
-    let (staged, root) = (node.stage(), KeptRoot { cid: file.root, note: Vec::new() });
+    let staged = node.stage();
+    let root = KeptRoot { cid: file.root, note: Vec::new() };
     staged.put(file.blocks.clone()).await.unwrap();
     staged.set("mfs".to_owned(), Some(root), Durability::Flushed).await.unwrap();
 }
@@ -78,7 +79,8 @@ async fn the_root_of_a_file_system_outlasts_the_index_unless_it_was_removed() {
         fs::remove_dir_all(folder.path().join("index")).unwrap();
         open(folder.path())
     };
-    let (node, files) = (open(folder.path()), file(1, 3));
+    let node = open(folder.path());
+    let files = file(1, 3);
     set_mfs(&node, &files).await;
     let node = reopen_without_index(node);
     assert_eq!(
@@ -100,7 +102,8 @@ async fn the_node_keeps_the_contract() {
 #[tokio::test]
 async fn the_epoch_changes_when_a_block_is_collected_or_found_damaged() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, [kept, garbage]) = (open(folder.path()), [1, 2].map(|seed| file(seed, 3)));
+    let node = open(folder.path());
+    let [kept, garbage] = [1, 2].map(|seed| file(seed, 3));
     let first = node.epoch().unwrap();
     kept.add(&node).await.unwrap();
     garbage.add(&node).await.unwrap();
@@ -117,7 +120,8 @@ async fn the_epoch_changes_when_a_block_is_collected_or_found_damaged() {
 #[tokio::test]
 async fn a_second_read_needs_no_other_thread_and_still_notices_damage_and_collections() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, [kept, garbage]) = (open(folder.path()), [1, 2].map(|seed| file(seed, 3)));
+    let node = open(folder.path());
+    let [kept, garbage] = [1, 2].map(|seed| file(seed, 3));
     kept.add(&node).await.unwrap();
     garbage.add(&node).await.unwrap();
     let has_cached_reads = {
@@ -153,9 +157,11 @@ async fn a_second_read_needs_no_other_thread_and_still_notices_damage_and_collec
 #[tokio::test]
 async fn only_the_handle_for_verified_blocks_does_not_hash_them() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, mut block) = (open(folder.path()), file(1, 1).blocks.remove(0));
+    let node = open(folder.path());
+    let mut block = file(1, 1).blocks.remove(0);
     block.data = "other bytes".into();
-    let (trusting, blocks) = (node.for_verified_blocks(), || stream::iter([block.clone()]).boxed());
+    let trusting = node.for_verified_blocks();
+    let blocks = || stream::iter([block.clone()]).boxed();
     assert!(matches!(node.put_blocks(blocks()).await, Err(IpfsError::BadContent { .. })));
     trusting.put_blocks(blocks()).await.unwrap();
 }
@@ -163,7 +169,8 @@ async fn only_the_handle_for_verified_blocks_does_not_hash_them() {
 #[tokio::test]
 async fn a_pin_needs_every_block_and_reports_their_size() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, mut file) = (open(folder.path()), file(1, 400));
+    let node = open(folder.path());
+    let mut file = file(1, 400);
     let bytes = file.blocks.iter().map(|block| block.data.len() as u64).sum();
     let withheld = file.blocks.remove(200);
     let refused = file.add(&node).await.unwrap_err();
@@ -172,16 +179,14 @@ async fn a_pin_needs_every_block_and_reports_their_size() {
     assert_eq!(node.known_stored(&[file.blocks[0].cid, withheld.cid]).await.unwrap(), [true, false]);
     node.put_blocks(stream::iter([withheld]).boxed()).await.unwrap();
     let last = Arc::new(Mutex::new(None));
-    let (request, seen) = (
-        IpfsPinRequest {
-            cid: file.root,
-            depth: PinDepth::RECURSIVE,
-            origins: Vec::new(),
-            update_from: None,
-            holders: Default::default(),
-        },
-        last.clone(),
-    );
+    let request = IpfsPinRequest {
+        cid: file.root,
+        depth: PinDepth::RECURSIVE,
+        origins: Vec::new(),
+        update_from: None,
+        holders: Default::default(),
+    };
+    let seen = last.clone();
     node.pin(
         request,
         Arc::new(move |progress| *seen.lock().unwrap() = Some((progress.blocks, progress.bytes))),
@@ -228,8 +233,8 @@ async fn a_collection_frees_the_disk_and_keeps_shared_blocks() {
     let folder = tempfile::tempdir().unwrap();
     let node = open(folder.path());
     let bytes = random_bytes(1, 400_000);
-    let (long, start) =
-        (FileBlocks::of(&bytes, 1000).unwrap(), FileBlocks::of(&bytes[..100_000], 1000).unwrap());
+    let long = FileBlocks::of(&bytes, 1000).unwrap();
+    let start = FileBlocks::of(&bytes[..100_000], 1000).unwrap();
     long.add(&node).await.unwrap();
     start.add(&node).await.unwrap();
     // The same bytes as a raw block have no links, which must not hide those of the file's root.
@@ -251,7 +256,8 @@ async fn a_collection_frees_the_disk_and_keeps_shared_blocks() {
 #[tokio::test]
 async fn an_upload_is_kept_until_pins_hold_all_of_it_also_across_a_restart() {
     let folder = tempfile::tempdir().unwrap();
-    let (first, last) = (file(1, 3), file(2, 3));
+    let first = file(1, 3);
+    let last = file(2, 3);
     let node = open(folder.path());
     node.put_blocks(stream::iter([first.blocks.clone(), last.blocks.clone()].concat()).boxed())
         .await
@@ -325,8 +331,8 @@ async fn a_damaged_block_is_never_returned_and_breaks_every_pin_that_needs_it() 
     let node = open(folder.path());
     let bytes = random_bytes(1, 400_000);
     // These two share the node above their first 174 chunks.
-    let (one, other) =
-        (FileBlocks::of(&bytes, 1000).unwrap(), FileBlocks::of(&bytes[..300_000], 1000).unwrap());
+    let one = FileBlocks::of(&bytes, 1000).unwrap();
+    let other = FileBlocks::of(&bytes[..300_000], 1000).unwrap();
     let apart = file(2, 3);
     for file in [&one, &other, &apart] {
         file.add(&node).await.unwrap();
@@ -345,7 +351,8 @@ async fn a_damaged_block_is_never_returned_and_breaks_every_pin_that_needs_it() 
 #[tokio::test]
 async fn nothing_is_collected_while_the_links_of_a_pinned_block_are_unknown() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, file) = (open(folder.path()), file(1, 5));
+    let node = open(folder.path());
+    let file = file(1, 5);
     file.add(&node).await.unwrap();
     damage(folder.path(), &file.blocks[5].data, 3);
     assert_eq!(node.get_block(lengthen(&file.root)).await.unwrap(), None);
@@ -362,7 +369,8 @@ async fn nothing_is_collected_while_the_links_of_a_pinned_block_are_unknown() {
 #[tokio::test]
 async fn an_mfs_that_has_lost_its_root_keeps_its_other_blocks() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, file) = (open(folder.path()), file(1, 5));
+    let node = open(folder.path());
+    let file = file(1, 5);
     set_mfs(&node, &file).await;
     damage(folder.path(), &file.blocks[5].data, 3);
     assert!(collect(&node).await.unwrap_err().to_string().contains("the file system"));
@@ -376,7 +384,8 @@ async fn verifying_finds_damage_that_nobody_reads_and_a_damaged_header_costs_one
     let folder = tempfile::tempdir().unwrap();
     let node =
         try_open(folder.path(), |config| config.verify_interval = Some(Duration::from_nanos(1))).unwrap();
-    let (garbage, file) = (file(2, 50), file(1, 50));
+    let garbage = file(2, 50);
+    let file = file(1, 50);
     garbage.add(&node).await.unwrap();
     file.add(&node).await.unwrap();
     // The block's length, which a reader of the whole pack needs to find the next block.
@@ -397,7 +406,8 @@ async fn blocks_return_with_a_pack_that_was_away() {
     let folder = tempfile::tempdir().unwrap();
     let file = file(1, 5);
     file.add(&open(folder.path())).await.unwrap();
-    let (pack, aside) = (packs(folder.path()).remove(0), folder.path().join("aside"));
+    let pack = packs(folder.path()).remove(0);
+    let aside = folder.path().join("aside");
     fs::rename(&pack, &aside).unwrap();
     let node = open(folder.path());
     assert_eq!(node.upkeep().await.unwrap(), [file.root]);
@@ -414,7 +424,8 @@ async fn blocks_return_with_a_pack_that_was_away() {
 #[tokio::test]
 async fn a_full_node_takes_back_a_lost_block() {
     let folder = tempfile::tempdir().unwrap();
-    let (lost, other) = (file(1, 5), file(2, 5));
+    let lost = file(1, 5);
+    let other = file(2, 5);
     lost.add(&open(folder.path())).await.unwrap();
     let node = try_open(folder.path(), |config| config.storage_max = Some(8 << 20)).unwrap();
     assert!(matches!(other.put(&node).await, Err(IpfsError::NoSpace { .. })));
@@ -426,7 +437,8 @@ async fn a_full_node_takes_back_a_lost_block() {
 #[tokio::test]
 async fn an_unfinished_pin_keeps_the_garbage_that_it_needs_until_it_is_removed() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, mut file) = (open(folder.path()), file(1, 5));
+    let node = open(folder.path());
+    let mut file = file(1, 5);
     file.blocks.remove(0);
     file.add(&node).await.unwrap_err();
     node.release(&node.ended().await.unwrap()[0]).await.unwrap();
@@ -449,7 +461,8 @@ async fn a_lost_pack_is_noticed_at_the_start() {
 
 #[tokio::test]
 async fn the_limit_on_space_holds() {
-    let (folder, limit) = (tempfile::tempdir().unwrap(), 40 << 20);
+    let folder = tempfile::tempdir().unwrap();
+    let limit = 40 << 20;
     fill_and_free(
         &try_open(folder.path(), |config| config.storage_max = Some(limit)).unwrap(),
         folder.path(),

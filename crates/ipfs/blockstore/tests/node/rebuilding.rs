@@ -51,8 +51,8 @@ async fn assert_collects_nothing(node: &Node) {
 #[tokio::test]
 async fn a_lost_index_is_built_again_and_nothing_is_collected_until_the_pins_are_known() {
     let folder = tempfile::tempdir().unwrap();
-    let (kept, garbage) =
-        (FileBlocks::random(1, 5, 1 << 18).unwrap(), FileBlocks::random(2, 16, 1 << 18).unwrap());
+    let kept = FileBlocks::random(1, 5, 1 << 18).unwrap();
+    let garbage = FileBlocks::random(2, 16, 1 << 18).unwrap();
     add(folder.path(), &[&kept, &garbage]).await;
     fs::remove_dir_all(folder.path().join("index")).unwrap();
     drop(open(folder.path()));
@@ -80,8 +80,10 @@ async fn a_lost_index_is_built_again_and_nothing_is_collected_until_the_pins_are
 #[tokio::test]
 async fn an_older_index_learns_the_rest_and_keeps_its_pins() {
     let folder = tempfile::tempdir().unwrap();
-    let (index, older) = (folder.path().join("index"), folder.path().join("older"));
-    let (first, later) = (file(1, 5), FileBlocks::random(2, 24, 1 << 18).unwrap());
+    let index = folder.path().join("index");
+    let older = folder.path().join("older");
+    let first = file(1, 5);
+    let later = FileBlocks::random(2, 24, 1 << 18).unwrap();
     add(folder.path(), &[&first]).await;
     adopt(&open(folder.path()), &[]).await;
     copy(&index, &older);
@@ -99,7 +101,8 @@ async fn an_older_index_learns_the_rest_and_keeps_its_pins() {
 async fn index_and_packs_from_both_sides_of_a_compaction_lose_nothing() {
     for part in ["index", "packs"] {
         let folder = tempfile::tempdir().unwrap();
-        let (kept, garbage) = (file(1, 5), file(2, 5));
+        let kept = file(1, 5);
+        let garbage = file(2, 5);
         add(folder.path(), &[&kept, &garbage]).await;
         copy(&folder.path().join(part), &folder.path().join("older"));
         let node = open(folder.path());
@@ -120,7 +123,8 @@ async fn index_and_packs_from_both_sides_of_a_compaction_lose_nothing() {
 #[tokio::test]
 async fn a_newer_index_reports_the_pins_that_the_packs_lack() {
     let folder = tempfile::tempdir().unwrap();
-    let (first, later) = (file(1, 5), file(2, 5));
+    let first = file(1, 5);
+    let later = file(2, 5);
     add(folder.path(), &[&first]).await;
     let pack = packs(folder.path()).remove(0);
     let length = fs::metadata(&pack).unwrap().len();
@@ -175,7 +179,8 @@ async fn damage_inside_a_pack_costs_only_the_damaged_block() {
 #[tokio::test]
 async fn blocks_below_a_root_that_a_rebuild_finds_damaged_are_kept() {
     let folder = tempfile::tempdir().unwrap();
-    let (file, later) = (file(1, 20), file(2, 1));
+    let later = file(2, 1);
+    let file = file(1, 20);
     add(folder.path(), &[&file, &later]).await;
     damage(folder.path(), &file.blocks[20].data, 10);
     fs::remove_dir_all(folder.path().join("index")).unwrap();
@@ -194,7 +199,8 @@ async fn a_rebuild_that_fails_half_way_goes_on_at_the_next_start() {
     let file = FileBlocks::random(1, 24, 1 << 18).unwrap();
     file.add(&try_open(folder.path(), |config| config.storage_max = Some(64 << 20)).unwrap()).await.unwrap();
     fs::remove_dir_all(folder.path().join("index")).unwrap();
-    let (second, aside) = (packs(folder.path()).remove(1), folder.path().join("aside"));
+    let second = packs(folder.path()).remove(1);
+    let aside = folder.path().join("aside");
     fs::rename(&second, &aside).unwrap();
     fs::create_dir_all(second.join("unreadable")).unwrap();
     try_open(folder.path(), |_| ()).unwrap_err();
@@ -206,7 +212,8 @@ async fn a_rebuild_that_fails_half_way_goes_on_at_the_next_start() {
 }
 
 async fn spoil_each_file_of_the_index(spoil: fn(&Path)) {
-    let (whole, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let whole = tempfile::tempdir().unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let file = file(1, 5);
     add(whole.path(), &[&file]).await;
     // The keyspaces without rows are all alike.
@@ -242,7 +249,8 @@ async fn no_damaged_file_of_the_index_costs_content() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_has_all_pinned_blocks_while_collections_move_them() {
     static IS_DONE: AtomicBool = AtomicBool::new(false);
-    let (folder, backups) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let backups = tempfile::tempdir().unwrap();
     let node = try_open(folder.path(), |config| config.storage_max = Some(64 << 20)).unwrap();
     let kept = file(1, 50);
     kept.add(&node).await.unwrap();
@@ -254,7 +262,8 @@ async fn a_backup_has_all_pinned_blocks_while_collections_move_them() {
             collect(&node).await.unwrap();
         }
     };
-    let (from, to) = (folder.path().to_owned(), backups.path().to_owned());
+    let from = folder.path().to_owned();
+    let to = backups.path().to_owned();
     let backing_up = tokio::task::spawn_blocking(move || {
         let done: Result<Vec<_>, _> =
             (0..15).map(|number| cluster_blockstore::back_up(&from, &to.join(number.to_string()))).collect();
@@ -281,13 +290,11 @@ async fn a_folder_of_format_1_opens_whole() {
         let text: String = (1..=count).map(|number| format!("{word} {number}\n")).collect();
         FileBlocks::of(text.as_bytes(), 100).unwrap()
     };
-    let [long, short, direct, unpinned, uploaded] = [
-        lines("pinned", 800),
-        lines("pinned", 400),
-        lines("direct", 30),
-        lines("unpinned", 30),
-        lines("uploaded", 30),
-    ];
+    let long = lines("pinned", 800);
+    let short = lines("pinned", 400);
+    let direct = lines("direct", 30);
+    let unpinned = lines("unpinned", 30);
+    let uploaded = lines("uploaded", 30);
     let node = open(folder.path());
     for file in [&long, &short, &direct, &unpinned, &uploaded] {
         assert!(is_whole(&node, file).await);

@@ -36,7 +36,9 @@ async fn they_survive_crashes_and_collections_until_they_are_released() {
 #[tokio::test]
 async fn a_pin_finds_them_at_once_and_takes_over_its_root() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, single, linked) = (open(folder.path()), file(1, 1), file(2, 3));
+    let node = open(folder.path());
+    let single = file(1, 1);
+    let linked = file(2, 3);
     put(&node, &single.blocks).await.unwrap();
     pin(&node, single.root, PinDepth::RECURSIVE).await.unwrap();
     node.unpin(single.root).await.unwrap();
@@ -49,7 +51,8 @@ async fn a_pin_finds_them_at_once_and_takes_over_its_root() {
 #[tokio::test]
 async fn a_backup_has_them_and_a_closed_node_has_them_in_its_packs() {
     let [folder, backup] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let (node, file) = (open(folder.path()), file(1, 3));
+    let node = open(folder.path());
+    let file = file(1, 3);
     put(&node, &file.blocks).await.unwrap();
     back_up(folder.path(), backup.path()).unwrap();
     let restored = open(backup.path());
@@ -64,7 +67,8 @@ async fn a_backup_has_them_and_a_closed_node_has_them_in_its_packs() {
 
 #[tokio::test]
 async fn damage_costs_one_block_and_putting_it_again_repairs_it() {
-    let (folder, file) = (tempfile::tempdir().unwrap(), file(1, 3));
+    let folder = tempfile::tempdir().unwrap();
+    let file = file(1, 3);
     put(&open(folder.path()), &file.blocks).await.unwrap();
     damage(folder.path(), &file.blocks[1].data, 5);
     let node = open(folder.path());
@@ -91,7 +95,8 @@ async fn wrong_bytes_are_refused_and_so_is_what_does_not_fit() {
 #[tokio::test]
 async fn a_deleted_log_is_made_again() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, files) = (open(folder.path()), [file(1, 1), file(2, 1)]);
+    let node = open(folder.path());
+    let files = [file(1, 1), file(2, 1)];
     put(&node, &files[0].blocks).await.unwrap();
     std::fs::remove_file(folder.path().join("packs/latest-puts")).unwrap();
     put(&node, &files[1].blocks).await.unwrap();

@@ -43,8 +43,10 @@ fn file_and_half() -> [FileBlocks; 2] {
 
 #[tokio::test]
 async fn found_blocks_are_garbage_only_beside_a_store_that_has_seen_them() {
-    let (folder, store) = (tempfile::tempdir().unwrap(), new_store());
-    let (node, later) = (open(folder.path()), file(1, 3));
+    let folder = tempfile::tempdir().unwrap();
+    let store = new_store();
+    let node = open(folder.path());
+    let later = file(1, 3);
     node.stamp_disks(store.clone()).await.unwrap();
     let older = runs_of(&store);
     later.add(&node).await.unwrap();
@@ -63,7 +65,9 @@ async fn found_blocks_are_garbage_only_beside_a_store_that_has_seen_them() {
 
 #[tokio::test]
 async fn the_garbage_of_an_older_index_is_unclaimed_beside_an_older_store() {
-    let (folder, store, again) = (tempfile::tempdir().unwrap(), new_store(), file(1, 3));
+    let folder = tempfile::tempdir().unwrap();
+    let store = new_store();
+    let again = file(1, 3);
     let [index, older_index] = ["index", "older"].map(|name| folder.path().join(name));
     let node = open(folder.path());
     again.add(&node).await.unwrap();
@@ -94,7 +98,9 @@ async fn the_garbage_of_an_older_index_is_unclaimed_beside_an_older_store() {
 #[tokio::test]
 async fn a_new_store_does_not_come_to_own_old_content_by_stamping_it() {
     for loses_index_too in [false, true] {
-        let (folder, store, old) = (tempfile::tempdir().unwrap(), new_store(), file(1, 3));
+        let folder = tempfile::tempdir().unwrap();
+        let store = new_store();
+        let old = file(1, 3);
         old.add(&open(folder.path())).await.unwrap();
         let node = match loses_index_too {
             true => rebuild(folder.path(), runs_of(&store), &[]).await,
@@ -110,7 +116,9 @@ async fn a_new_store_does_not_come_to_own_old_content_by_stamping_it() {
 
 #[tokio::test]
 async fn a_node_that_is_full_of_unclaimed_blocks_says_what_frees_them() {
-    let (folder, found, other) = (tempfile::tempdir().unwrap(), file(1, 5), file(2, 5));
+    let folder = tempfile::tempdir().unwrap();
+    let found = file(1, 5);
+    let other = file(2, 5);
     found.add(&open(folder.path())).await.unwrap();
     drop(rebuild(folder.path(), StoreRuns::default(), &[]).await);
     let node = try_open(folder.path(), |config| config.storage_max = Some(8 << 20)).unwrap();
@@ -122,7 +130,9 @@ async fn a_node_that_is_full_of_unclaimed_blocks_says_what_frees_them() {
 #[tokio::test]
 async fn a_pack_that_is_copied_beside_a_stamp_is_unclaimed() {
     let [own, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let (node, store, foreign) = (open(own.path()), new_store(), file(1, 3));
+    let node = open(own.path());
+    let store = new_store();
+    let foreign = file(1, 3);
     node.stamp_disks(store.clone()).await.unwrap();
     node.close().unwrap();
     drop(node);
@@ -155,7 +165,8 @@ async fn a_later_pin_only_borrows_found_blocks() {
 
 #[tokio::test]
 async fn the_end_of_a_found_pin_frees_what_no_unclaimed_content_shares() {
-    let (folder, [whole, half]) = (tempfile::tempdir().unwrap(), file_and_half());
+    let folder = tempfile::tempdir().unwrap();
+    let [whole, half] = file_and_half();
     for file in [&whole, &half] {
         file.add(&open(folder.path())).await.unwrap();
     }

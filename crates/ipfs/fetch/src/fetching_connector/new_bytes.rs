@@ -36,7 +36,8 @@ impl FetchingConnector {
     }
 
     pub(super) async fn estimate_new_bytes(&self, short: Cid) -> Option<u64> {
-        let (root, deadline) = (lengthen(&short), Instant::now() + TIME_LIMIT);
+        let root = lengthen(&short);
+        let deadline = Instant::now() + TIME_LIMIT;
         // A stored root may be all that an earlier attempt has left, or that of a removed pin whose garbage is whole.
         if self.inner.has_block(root).await.ok()? {
             return timeout_at(deadline, self.is_whole(short)).await.ok()?.then_some(0);
@@ -45,7 +46,10 @@ impl FetchingConnector {
             return None;
         }
         let session = self.reader.session(Some(root)).background(Priority::Repair).only_remote();
-        let (mut open, mut new, mut vain, mut shares) = (BinaryHeap::from([(0, root)]), 0_u64, 0, false);
+        let mut open = BinaryHeap::from([(0, root)]);
+        let mut new = 0_u64;
+        let mut vain = 0;
+        let mut shares = false;
         for _ in 0..MAX_READ {
             let Some(&(_, cid)) = open.peek().filter(|_| vain < MAX_VAIN) else { break };
             let read = async {
@@ -56,10 +60,12 @@ impl FetchingConnector {
             };
             let Ok(Some((length, links, stored))) = timeout_at(deadline, read).await else { break };
             open.pop();
-            (new, vain) = (new.saturating_add(length), vain + 1);
+            new = new.saturating_add(length);
+            vain += 1;
             for (link, is_stored) in links.into_iter().zip(stored) {
                 if is_stored && inlined(&link.cid).is_none() {
-                    (vain, shares) = (0, true);
+                    vain = 0;
+                    shares = true;
                 } else if link.cid.codec() == DAG_PB && link.cumulative_size > SMALL_PIN {
                     open.push((link.cumulative_size, link.cid));
                 } else {

@@ -41,18 +41,19 @@ impl FetchingConnector {
         mut blocks: BoxStream<'static, ContentBlock>,
         progress: &Progress,
     ) -> Result<Option<BoxStream<'static, ContentBlock>>, IpfsError> {
-        let (first, cid) = (blocks.next().await, lengthen(&root));
+        let first = blocks.next().await;
+        let cid = lengthen(&root);
         let data = match &first {
             Some(block) if block.cid == cid => Some(block.data.clone()),
             _ => self.inner.get_block(cid).await?,
         };
-        let (stated, blocks) =
-            (data.map_or(0, |data| stated_size(&cid, &data)), stream::iter(first).chain(blocks).boxed());
+        let stated = data.map_or(0, |data| stated_size(&cid, &data));
+        let blocks = stream::iter(first).chain(blocks).boxed();
         if stated <= SMALLEST_NODE {
             return Ok(Some(blocks));
         }
-        let (room, known) =
-            (self.inner.repo_stat().await?.storage_max, self.measured.lock().get(&root).copied());
+        let room = self.inner.repo_stat().await?.storage_max;
+        let known = self.measured.lock().get(&root).copied();
         let lack = match known {
             _ if stated <= room => return Ok(Some(blocks)),
             Some(Lack::Fits) => return Ok(Some(blocks)),
@@ -68,7 +69,9 @@ impl FetchingConnector {
 }
 
 async fn measure(mut blocks: BoxStream<'static, ContentBlock>, room: u64) -> Lack {
-    let (mut seen, hasher, mut bytes) = (HashSet::new(), RandomState::new(), 0);
+    let mut seen = HashSet::new();
+    let hasher = RandomState::new();
+    let mut bytes = 0;
     while let Some(block) = blocks.next().await {
         if seen.insert(hasher.hash_one(block.cid.hash())) {
             bytes += block.data.len() as u64;

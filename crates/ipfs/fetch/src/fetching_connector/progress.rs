@@ -30,7 +30,9 @@ impl Progress {
 
     pub(super) fn report(&self, now: PinProgress) {
         let Highest { blocks, bytes, reports } = &mut *self.highest.lock();
-        (*blocks, *bytes, *reports) = (now.blocks.max(*blocks), now.bytes.max(*bytes), *reports + 1);
+        *blocks = now.blocks.max(*blocks);
+        *bytes = now.bytes.max(*bytes);
+        *reports += 1;
         (self.sink)(PinProgress { blocks: *blocks, bytes: *bytes, ..now });
     }
 
@@ -48,7 +50,9 @@ impl Progress {
         &self,
         blocks: BoxStream<'static, ContentBlock>,
     ) -> BoxStream<'static, ContentBlock> {
-        let (progress, mut count, mut bytes) = (self.clone(), 0, 0);
+        let progress = self.clone();
+        let mut count = 0;
+        let mut bytes = 0;
         Box::pin(blocks.inspect(move |block| {
             let size = block.data.len() as u64;
             let fetched = progress.last_source.lock().take().map(|source| FetchedBlock { source, size });
@@ -58,7 +62,8 @@ impl Progress {
                 fetched,
                 ..PinProgress::default()
             });
-            (count, bytes) = (count + 1, bytes + size);
+            count += 1;
+            bytes += size;
         }))
     }
 }

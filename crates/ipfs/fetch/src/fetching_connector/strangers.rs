@@ -28,7 +28,8 @@ impl FetchingConnector {
     /// Counts the holders of a pin that fetch from outside before this peer: those with Kubo, which never wait, and the
     /// public nodes that come first in an order that differs from pin to pin.
     fn holders_before(&self, request: &IpfsPinRequest) -> u32 {
-        let (root, holders) = (request.cid, &request.holders.allocations);
+        let root = request.cid;
+        let holders = &request.holders.allocations;
         let place = |peer: &PeerId| {
             let mut hasher = DefaultHasher::new();
             (root.hash().digest(), peer.to_bytes()).hash(&mut hasher);

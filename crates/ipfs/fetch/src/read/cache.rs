@@ -46,7 +46,8 @@ impl Cache {
         cid: &LongCid,
         goes_outside: bool,
     ) -> Result<SharedFetch<'_>, OtherFetch> {
-        let (key, mut fetching) = ((cid.hash().to_bytes(), goes_outside), self.fetching.lock());
+        let key = (cid.hash().to_bytes(), goes_outside);
+        let mut fetching = self.fetching.lock();
         if let Some(other) = fetching.get(&key) {
             return Err(other.clone());
         }

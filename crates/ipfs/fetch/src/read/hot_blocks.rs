@@ -47,7 +47,8 @@ impl HotBlocks {
     /// `epoch` is from before the read, so that a removal during the read outdates the block.
     pub(super) fn insert(&self, cid: &LongCid, block: &Bytes, epoch: u64) {
         if block.len() <= MAX_BLOCK {
-            let (key, now) = (cid.hash().to_bytes(), Instant::now());
+            let key = cid.hash().to_bytes();
+            let now = Instant::now();
             self.blocks.lock().insert(key, block.clone(), (epoch, now));
         }
     }

@@ -52,7 +52,8 @@ impl UploadInTransit {
 
 impl Drop for UploadInTransit {
     fn drop(&mut self) {
-        let (mut blocks, own) = (self.all.blocks.lock(), Arc::downgrade(&self.running));
+        let mut blocks = self.all.blocks.lock();
+        let own = Arc::downgrade(&self.running);
         while blocks.front().is_some_and(|(_, upload)| upload.strong_count() == 0 || upload.ptr_eq(&own)) {
             blocks.pop_front();
         }

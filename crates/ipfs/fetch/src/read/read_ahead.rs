@@ -146,7 +146,8 @@ impl ReadAhead {
             return self.session.find(cid, HolderWalk::default()).await;
         }
         self.skip_to(&cid);
-        let (outcome, taken) = (self.await_next(cid).await, self.expected.pop());
+        let outcome = self.await_next(cid).await;
+        let taken = self.expected.pop();
         let found = outcome?;
         if let Some(taken) = taken.filter(|_| (self.follows)(&found.origin)) {
             self.push(below(&cid, &found.data, &taken.block.scope));
@@ -210,7 +211,10 @@ impl ReadAhead {
     /// Goes through the window: expects the links of the blocks that have arrived, and requests the others.
     fn fill(&mut self) {
         while let Some(Some(())) = self.batches.next().now_or_never() {}
-        let (mut window, mut bytes, mut batch, mut batch_bytes) = (Vec::new(), 0, Vec::new(), 0);
+        let mut window = Vec::new();
+        let mut bytes = 0;
+        let mut batch = Vec::new();
+        let mut batch_bytes = 0;
         // A batch that has begun is completed beyond the window, or else each free byte would cost a request.
         while (window.is_empty()
             || bytes < self.window.bytes()
@@ -254,7 +258,8 @@ impl ReadAhead {
         if places.is_empty() || (self.batches.len() >= BATCHES_AT_ONCE && !is_awaited) {
             return;
         }
-        let (mut cids, mut results) = (Vec::new(), Vec::new());
+        let mut cids = Vec::new();
+        let mut results = Vec::new();
         let mut walk =
             HolderWalk { selectors: Vec::new(), bytes: if is_awaited { self.walk_bytes() } else { 0 } };
         for &place in places {

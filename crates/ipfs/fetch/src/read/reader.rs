@@ -43,7 +43,8 @@ impl ContentReader {
         peers: Option<Arc<dyn PeerDirectory>>,
         config: ReaderConfig,
     ) -> Arc<Self> {
-        let (cache, cap) = (Cache::new(config.cache_bytes), BandwidthCap::new(config.receive_rate));
+        let cache = Cache::new(config.cache_bytes);
+        let cap = BandwidthCap::new(config.receive_rate);
         let (hot, buffers, holders, in_transit, stats) = Default::default();
         Arc::new(Self { local, peers, cache, hot, buffers, holders, in_transit, stats, cap })
     }

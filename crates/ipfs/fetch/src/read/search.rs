@@ -224,7 +224,8 @@ impl<'a> Search<'a> {
 
     /// Asks the next source, unless a request is still in time. Returns when to decide again.
     fn start_requests(&mut self) -> Instant {
-        let (now, priority) = (Instant::now(), self.request.priority);
+        let now = Instant::now();
+        let priority = self.request.priority;
         let hedge = self.useful().filter_map(|(_, one)| one.hedge_at()).max();
         if let Some(hedge) = hedge.filter(|hedge| *hedge > now) {
             return hedge;
@@ -280,7 +281,8 @@ impl<'a> Search<'a> {
             let candidate = &mut self.candidates[place];
             candidate.is_probing = true;
             let limit = if candidate.stats.is_down() { PROBE_LIMIT_WHEN_DOWN } else { PROBE_LIMIT };
-            let (source, limit) = (candidate.source.clone(), limit + HEDGE_FACTOR * candidate.round_trip());
+            let source = candidate.source.clone();
+            let limit = limit + HEDGE_FACTOR * candidate.round_trip();
             self.running.push(Box::pin(async move {
                 let silent = |_| Err(SourceError("it does not answer".to_owned()));
                 (
@@ -300,15 +302,18 @@ impl<'a> Search<'a> {
     fn ask(&mut self, place: usize) -> Instant {
         let slow = self.useful().filter_map(|(_, one)| Some((one.request.as_ref()?.0.began, one)));
         slow.max_by_key(|(began, _)| *began).inspect(|(_, one)| one.stats.on_hedge());
-        let ((blocks, cids), priority) = (self.batch_for(place), self.request.priority);
+        let (blocks, cids) = self.batch_for(place);
+        let priority = self.request.priority;
         let request = BlockRequest { cids, priority, walk: self.request.walk.clone() };
         let candidate = &mut self.candidates[place];
         let (delay, permits) = match candidate.peer {
             Some(_) => (MIN_HEDGE.max(HEDGE_FACTOR * candidate.latency(priority)), None),
             None => (OUTSIDE_HEDGE, self.permits.clone()),
         };
-        let (source, hedge) = (candidate.source.clone(), Instant::now() + delay);
-        (candidate.request, candidate.was_asked) = (Some((candidate.stats.begin(priority), delay)), true);
+        let source = candidate.source.clone();
+        let hedge = Instant::now() + delay;
+        candidate.request = Some((candidate.stats.begin(priority), delay));
+        candidate.was_asked = true;
         self.running.push(Box::pin(async move {
             let _permit = OptionFuture::from(permits.map(Semaphore::acquire_owned)).await;
             (place, blocks, request_verified(&*source, request).await)
@@ -320,7 +325,8 @@ impl<'a> Search<'a> {
         match answer {
             Ok(Answer::Probe(has)) => {
                 let candidate = &mut self.candidates[place];
-                (candidate.is_probing, candidate.was_probed) = (false, true);
+                candidate.is_probing = false;
+                candidate.was_probed = true;
                 blocks.iter().zip(&has).for_each(|(block, has)| candidate.lacks[*block] |= !has);
                 let has_any = blocks.iter().any(|block| !candidate.lacks[*block]);
                 self.note_holder(place, has_any);
@@ -339,7 +345,8 @@ impl<'a> Search<'a> {
     }
 
     fn on_blocks(&mut self, place: usize, blocks: &[usize], reply: BlockReply) {
-        let (bytes, BlockReply { answers, walked }) = (reply.bytes(), reply);
+        let bytes = reply.bytes();
+        let BlockReply { answers, walked } = reply;
         let has_any = answers.iter().any(Option::is_some);
         if self.holders.is_sharded && answers.contains(&None) {
             // Its shard ends here, and so do the other copies of that shard.
@@ -401,7 +408,8 @@ impl<'a> Search<'a> {
         let candidate = &mut self.candidates[place];
         candidate.stats.on_failure(&candidate.source, &error);
         candidate.lacks.fill(true);
-        (candidate.request, self.failure) = (None, Some(error));
+        candidate.request = None;
+        self.failure = Some(error);
     }
 }
 

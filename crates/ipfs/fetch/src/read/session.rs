@@ -242,7 +242,8 @@ impl ReadSession {
         }
         Box::pin(async move {
             // A search outside would not notice the block's arrival.
-            let (inside, deadline) = (self.clone().with_outside(None), Instant::now() + TRANSIT_TIMEOUT);
+            let inside = self.clone().with_outside(None);
+            let deadline = Instant::now() + TRANSIT_TIMEOUT;
             while self.reader.in_transit.has_any(cids) && Instant::now() < deadline {
                 let outcomes = inside.load_once(cids, walk.clone()).await;
                 if outcomes.iter().flatten().all(Result::is_ok) {
@@ -256,7 +257,8 @@ impl ReadSession {
 
     fn load_once<'a>(&'a self, cids: &'a [LongCid], walk: HolderWalk) -> BoxFuture<'a, Vec<Option<Outcome>>> {
         Box::pin(async move {
-            let (mut outcomes, mut open) = (HashMap::new(), Vec::new());
+            let mut outcomes = HashMap::new();
+            let mut open = Vec::new();
             for cid in cids {
                 outcomes.entry(*cid).or_insert_with(|| {
                     let found = self.in_memory(cid);
@@ -334,7 +336,8 @@ impl ReadSession {
         }
         let stats = self.reader.stats.of(SourceId::Local);
         let delay = MIN_LOCAL_HEDGE.max(HEDGE_FACTOR * stats.latency(self.priority).unwrap_or_default());
-        let (request, mut read) = (stats.begin(self.priority), pin!(read_intact(store, cids)));
+        let request = stats.begin(self.priority);
+        let mut read = pin!(read_intact(store, cids));
         let outcomes = match timeout(if stats.is_suspect() { delay / 10 } else { delay }, &mut read).await {
             Ok(outcomes) => outcomes,
             Err(_) if self.priority != Priority::Interactive || self.source_peers().is_empty() => read.await,
@@ -395,7 +398,8 @@ impl ReadSession {
             return self.search(cids.to_vec(), walk, outside).await;
         }
         let mut outcomes = Vec::from_iter(cids.iter().map(|cid| self.cached(cid).map(Ok)));
-        let (mut own, mut joined) = (Vec::new(), Vec::new());
+        let mut own = Vec::new();
+        let mut joined = Vec::new();
         for (place, cid) in cids.iter().enumerate().filter(|(place, _)| outcomes[*place].is_none()) {
             match self.reader.cache.begin_fetch(cid, outside.is_some()) {
                 Ok(fetch) => own.push((place, fetch)),
@@ -436,8 +440,8 @@ impl ReadSession {
                 None => reader.holders.of(None, &[]),
             }
         };
-        let (holders, request) =
-            (dag.holders.get_or_init(look_up).await, BlockRequest { cids, priority: *priority, walk });
+        let holders = dag.holders.get_or_init(look_up).await;
+        let request = BlockRequest { cids, priority: *priority, walk };
         let search = |outside| {
             Search::new(reader, holders, (self.source_peers(), outside), request.clone(), self.caches).run()
         };
@@ -485,7 +489,8 @@ async fn read_intact(store: &dyn ContentBlocks, cids: &[LongCid]) -> Vec<Option<
     let answers = read_stored(store, cids).await;
     let unchecked = cids.iter().zip(&answers).filter(|_| !store.checks_reads());
     let blocks = unchecked.filter_map(|(cid, answer)| Some((*cid, answer.as_ref().ok()?.clone()?))).collect();
-    let (wrong, mut answers) = (mismatched(blocks).await, answers.into_iter());
+    let wrong = mismatched(blocks).await;
+    let mut answers = answers.into_iter();
     // Kubo may know a hash function that cannot be checked here.
     let is_damaged = |cid, data: &[u8]| wrong.contains(cid) && cid_format::matches(cid, data) == Some(false);
     let outcome = |cid| {

@@ -158,10 +158,12 @@ impl InFlight {
         if bytes == 0 {
             return;
         }
-        let (mut state, took) = (self.stats.0.lock(), self.began.elapsed());
+        let mut state = self.stats.0.lock();
+        let took = self.began.elapsed();
         self.sample(&mut state);
         state.fastest = Some(state.fastest.map_or(took, |fastest| fastest.min(took)));
-        (state.answered, state.stalled) = (Some(Instant::now()), None);
+        state.answered = Some(Instant::now());
+        state.stalled = None;
         state.figures.requests += 1;
         state.figures.latency += took;
         state.figures.bytes += bytes as u64;
@@ -178,7 +180,8 @@ impl InFlight {
     }
 
     fn sample(&self, state: &mut State) {
-        let (latency, took) = (&mut state.latencies[self.priority as usize], self.began.elapsed());
+        let latency = &mut state.latencies[self.priority as usize];
+        let took = self.began.elapsed();
         *latency = Some(latency.map_or(took, |before| (3 * before + took) / 4));
     }
 }

@@ -52,7 +52,8 @@ async fn the_bad_block_is_named_and_the_blocks_before_it_are_copied() {
         let mut blocks = file.blocks.clone();
         let bad = blocks.remove(5).cid;
         blocks.extend(data.map(|data| ContentBlock { cid: bad, data: data.into() }));
-        let (from, to) = (Arc::new(Stored(blocks.into())), Arc::new(Stored::default()));
+        let from = Arc::new(Stored(blocks.into()));
+        let to = Arc::new(Stored::default());
         let unavailable =
             copy_content(file.root, PinDepth::RECURSIVE, from, to.clone()).await.unwrap().unwrap();
         assert_eq!((unavailable.cid, unavailable.failure.is_some()), (bad, why.is_some()));

@@ -24,7 +24,8 @@ const CACHING: ReaderConfig = ReaderConfig { cache_bytes: 64 * MIB, receive_rate
 
 /// A file with two levels of links, the root last. Only a number differs between its chunks, so it is quickly made.
 fn file(bytes: usize) -> Vec<ContentBlock> {
-    let (mut content, chunk) = (vec![0; bytes], bytes / 512);
+    let mut content = vec![0; bytes];
+    let chunk = bytes / 512;
     content
         .chunks_mut(chunk)
         .zip(0_u16..)
@@ -46,8 +47,11 @@ fn chain(length: usize) -> Vec<ContentBlock> {
 
 /// Reads and compares all blocks, and returns the seconds that it took.
 async fn read(session: ReadSession, dag: &[ContentBlock]) -> Result<f64, ReadFailure> {
-    let (root, began, mut count) = (dag.last().unwrap().cid, Instant::now(), 0);
-    let (mut walk, mut ahead) = (Walk::new(root, true), session.below(root).read_ahead(&root, DagScope::All));
+    let root = dag.last().unwrap().cid;
+    let began = Instant::now();
+    let mut count = 0;
+    let mut walk = Walk::new(root, true);
+    let mut ahead = session.below(root).read_ahead(&root, DagScope::All);
     while let Some(cid) = walk.next() {
         let data = ahead.get(cid).await?;
         walk.follow(&cid, &data).unwrap();
@@ -92,9 +96,10 @@ async fn depth_costs_no_round_trips() {
     let peers = [Machine::new(&dag, 100, MIB)];
     assert!(seconds(&peers, &dag).await < 0.4);
 
-    let (root, before) = (dag[999].cid, peers[0].1.lock().messages);
-    let (session, path) =
-        (reader(None, &peers, ReaderConfig::default()).session(Some(root)), b"next/".repeat(20));
+    let root = dag[999].cid;
+    let before = peers[0].1.lock().messages;
+    let session = reader(None, &peers, ReaderConfig::default()).session(Some(root));
+    let path = b"next/".repeat(20);
     let selector = Selector { root, path, scope: DagScope::Block };
     for block in dag.iter().rev().take(21) {
         assert_eq!(session.get_along(block.cid, &selector).await.unwrap(), block.data);
@@ -104,10 +109,14 @@ async fn depth_costs_no_round_trips() {
 
 #[tokio::test(start_paused = true)]
 async fn a_range_costs_only_its_blocks() {
-    let (peers, root, range) = ([holder()], FILM.last().unwrap().cid, 5_000_000..7_000_000);
+    let peers = [holder()];
+    let root = FILM.last().unwrap().cid;
+    let range = 5_000_000..7_000_000;
     let mut ahead =
         reader(None, &peers, CACHING).session(Some(root)).read_ahead(&root, DagScope::Bytes(range.clone()));
-    let (mut file, mut length, began) = (FileReader::new(&root, range), 0, Instant::now());
+    let mut file = FileReader::new(&root, range);
+    let mut length = 0;
+    let began = Instant::now();
     loop {
         match file.step().unwrap() {
             Step::Need(cid) => file.supply(ahead.get(cid).await.unwrap()).unwrap(),
@@ -164,7 +173,8 @@ async fn a_frozen_slow_lying_or_half_empty_holder_costs_under_a_second() {
     for (number, (fault, is_hedged, has_failed)) in faults.into_iter().enumerate() {
         let peers = [fault(near(&FILM)), holder()];
         let reader = reader(None, &peers, CACHING);
-        let (took, bad) = (read(reader.session(None), &FILM).await.unwrap(), figures(&reader, &peers[0]));
+        let took = read(reader.session(None), &FILM).await.unwrap();
+        let bad = figures(&reader, &peers[0]);
         assert!(
             took < 3.0 && (bad.hedges > 0 || !is_hedged) && (bad.failures > 0) == has_failed,
             "{number}: {took}, {bad:?}"
@@ -194,11 +204,14 @@ async fn a_peer_stands_in_for_a_local_store_that_hangs_or_has_rotted() {
 
 #[tokio::test(start_paused = true)]
 async fn a_hot_block_comes_from_memory_until_the_store_changes_or_a_second_has_passed() {
-    let (local, epoch, cid) = (near(&[]), Arc::new(Mutex::new(Some(0))), FILM[0].cid);
-    let (reader, shared) = (reader(Some(local.clone()), &[], CACHING), epoch.clone());
+    let local = near(&[]);
+    let epoch = Arc::new(Mutex::new(Some(0)));
+    let cid = FILM[0].cid;
+    let reader = reader(Some(local.clone()), &[], CACHING);
+    let shared = epoch.clone();
     reader.cache_hot_blocks(Box::new(move || *shared.lock()));
-    let (session, selector) =
-        (|| reader.session(None), Selector { root: cid, path: Vec::new(), scope: DagScope::Block });
+    let session = || reader.session(None);
+    let selector = Selector { root: cid, path: Vec::new(), scope: DagScope::Block };
     let is_read = async |session: ReadSession| session.get_along(cid, &selector).await.is_ok();
     let leave_only_in_memory = async || {
         local.1.lock().blocks.insert(cid, FILM[0].data.clone());
@@ -240,8 +253,8 @@ async fn readers_share_fetches_and_the_cache_is_bounded_and_no_copy() {
 
 #[tokio::test(start_paused = true)]
 async fn a_block_from_outside_is_not_cached() {
-    let (reader, outside) =
-        (reader(None, &[near(&[])], CACHING), [std::sync::Arc::new(holder()) as _].into_iter().collect());
+    let reader = reader(None, &[near(&[])], CACHING);
+    let outside = [std::sync::Arc::new(holder()) as _].into_iter().collect();
     assert!(reader.session(None).with_outside(Some(outside)).get(FILM[0].cid).await.is_ok());
     assert!(reader.session(None).get(FILM[0].cid).await.is_err());
 }
@@ -281,7 +294,9 @@ async fn a_read_waits_for_a_block_of_a_running_upload_and_for_no_other() {
     let [sent, lost, unknown] = chain(3).try_into().unwrap();
     let holder = Machine::new(&[], 10, 100 * MIB);
     let reader = reader(None, std::slice::from_ref(&holder), CACHING);
-    let (upload, session, began) = (reader.begin_upload(), reader.session(None), Instant::now());
+    let upload = reader.begin_upload();
+    let session = reader.session(None);
+    let began = Instant::now();
     upload.note(&sent.cid);
     upload.note(&lost.cid);
     assert!(matches!(session.get(unknown.cid).await, Err(ReadFailure::Missing)));

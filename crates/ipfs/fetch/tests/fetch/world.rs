@@ -34,7 +34,8 @@ pub(crate) struct Machine(PeerId, pub(crate) Arc<Mutex<State>>);
 impl Machine {
     /// It is allocated if it has any `blocks`.
     pub(crate) fn new(blocks: &[ContentBlock], round_trip_ms: u64, rate: usize) -> Self {
-        let (is_allocated, round_trip) = (!blocks.is_empty(), Duration::from_millis(round_trip_ms));
+        let is_allocated = !blocks.is_empty();
+        let round_trip = Duration::from_millis(round_trip_ms);
         let blocks = blocks.iter().map(|block| (block.cid, block.data.clone())).collect();
         Self(
             PeerId::random(),
@@ -65,7 +66,8 @@ impl Machine {
         sleep(self.round_trip().unwrap()).await;
         let arrives = {
             let mut state = self.1.lock();
-            (state.messages, state.sent) = (state.messages + 1, state.sent + bytes);
+            state.messages += 1;
+            state.sent += bytes;
             let end = state.busy_until.max(Some(Instant::now())).unwrap()
                 + Duration::from_secs_f64(bytes as f64 / state.rate as f64);
             *state.busy_until.insert(end)

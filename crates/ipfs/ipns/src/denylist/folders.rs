@@ -101,7 +101,8 @@ impl DenylistFolders {
 
     /// Runs the job that logs the warnings, and applies changes of the files.
     pub async fn watch(mut self) {
-        let (mut pause, mut logged) = (LOOK_EVERY, Vec::new());
+        let mut pause = LOOK_EVERY;
+        let mut logged = Vec::new();
         loop {
             let warnings = self.warnings();
             for warning in warnings.iter().filter(|warning| !logged.contains(*warning)) {
@@ -111,7 +112,8 @@ impl DenylistFolders {
             tokio::time::sleep(pause).await;
             let began = Instant::now();
             let Ok(((), folders)) = round(blocking(move || (self.refresh(), self))).await else { return };
-            (self, pause) = (folders, delay_after(began, LOOK_EVERY));
+            self = folders;
+            pause = delay_after(began, LOOK_EVERY);
         }
     }
 
@@ -134,7 +136,8 @@ impl DenylistFolders {
             }
         }
         for gone in before.values() {
-            let (file, rules) = (gone.path.display(), gone.rules.len());
+            let file = gone.path.display();
+            let rules = gone.rules.len();
             tracing::warn!(target: "service", %file, rules, "a denylist is gone, and its rules no longer hold");
         }
         let rules = self.lists.iter().map(|list| list.rules.clone()).collect();
@@ -199,7 +202,8 @@ fn read(path: &Path, before: Option<&List>) -> Result<List, DenylistError> {
     }
     let bytes = fs::read(path).map_err(|cause| failed(path, cause))?;
     let (rules, notes) = file::read(&bytes).map_err(|cause| failed(path, cause))?;
-    let (file, had) = (path.display(), before.map_or(0, |before| before.rules.len()));
+    let file = path.display();
+    let had = before.map_or(0, |before| before.rules.len());
     match rules.len() {
         rules if rules < had => {
             tracing::warn!(target: "service", %file, rules, had, "a denylist has fewer rules than before")

@@ -144,7 +144,8 @@ impl Rules {
         }
         let bytes = Base::Base58Btc.decode(Some(text).filter(|text| text.len() <= MAX_ROOT)?).ok()?;
         let hash = Multihash::<64>::from_bytes(&bytes).ok()?;
-        let (function, digest) = (HashFunction::from_code(hash.code()).ok()?, hash.digest());
+        let function = HashFunction::from_code(hash.code()).ok()?;
+        let digest = hash.digest();
         (!digest.is_empty() && function.output(b"", digest.len()).len() == digest.len()).then(|| {
             self.hashed.entry((hash.code(), digest.len())).or_default().insert(digest.into(), verdict);
         })

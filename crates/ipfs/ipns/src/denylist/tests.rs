@@ -9,7 +9,9 @@ fn cid(number: u8) -> Cid {
 
 #[test]
 fn the_last_rule_that_matches_decides() {
-    let (block, site, key) = (cid(1), cid(2), cluster_core::PeerId::random());
+    let block = cid(1);
+    let site = cid(2);
+    let key = cluster_core::PeerId::random();
     let list = Denylist::of(&format!(
         "# why\n/ipfs/{block} reason:law\n/ipfs/{site}/a%20b/\n/ipfs/{site}/old/*\n!/ipfs/{site}/old/ok\nnonsense\n\
          !/ipns/Bad.example\n/ipns/bad.example\n/ipns/{key}/x*\n"
@@ -51,7 +53,8 @@ fn hashed_rules_match_in_all_forms() {
 
 #[test]
 fn a_list_is_read_as_people_save_it() {
-    let (one, two) = (format!("/ipfs/{}", cid(1)), format!("/ipfs/{}", cid(2)));
+    let one = format!("/ipfs/{}", cid(1));
+    let two = format!("/ipfs/{}", cid(2));
     let published = format!(
         "version: 1\nname: Bad things\ndescription: |\n  Two lines\n  of text\nhints:\n  a: b\n---\n{two}\n"
     );
@@ -68,7 +71,8 @@ fn a_list_is_read_as_people_save_it() {
         utf16(&format!("{one}\r\n{published}")),
         [b"# Gr\xfc\xdfe\n", format!("{one}\n{two}").as_bytes()].concat(),
     ] {
-        let ((rules, notes), shown) = (file::read(&bytes).unwrap(), String::from_utf8_lossy(&bytes));
+        let (rules, notes) = file::read(&bytes).unwrap();
+        let shown = String::from_utf8_lossy(&bytes);
         let denies = |number| rules.denies(&Root::Block(cid(number).hash().to_bytes()), 0x70, b"");
         assert_eq!(([1, 2, 3].map(denies), notes), ([Some(true), Some(true), None], Vec::new()), "{shown}");
     }
@@ -102,7 +106,8 @@ fn a_line_that_may_be_misread_gets_a_note() {
 #[test]
 fn changed_files_apply_and_a_broken_one_keeps_its_rules() {
     let base = tempfile::tempdir().unwrap();
-    let (own, of_kubo) = (base.path().join("lists"), vec![base.path().join("kubo")]);
+    let own = base.path().join("lists");
+    let of_kubo = vec![base.path().join("kubo")];
     let mut folders = DenylistFolders::open(&own, of_kubo.clone()).unwrap();
     let list = folders.denylist();
     let mut after = |name: &str, text: String| {

@@ -58,7 +58,10 @@ impl Cache {
             // Meanwhile, other visitors get the older answer at once.
             self.answers.lock().insert(name.clone(), (old.clone(), Instant::now() + RETRY));
         }
-        let (cache, sources, name, known) = (self.clone(), sources.clone(), name.clone(), old.clone());
+        let cache = self.clone();
+        let sources = sources.clone();
+        let name = name.clone();
+        let known = old.clone();
         let lookup = spawn(async move {
             let answer = sources.ask(&name).await.or_newer(known.unwrap_or(Answer::Nothing));
             let fresh_for = match &answer {

@@ -34,7 +34,8 @@ impl Dns for Zone {
 }
 
 fn resolver(fixed: &str) -> (Resolver, Arc<Zone>) {
-    let (zone, cluster) = (Arc::new(Zone::default()), Default::default());
+    let zone = Arc::new(Zone::default());
+    let cluster = Default::default();
     (
         Resolver::new(NameSources {
             cluster,
@@ -97,7 +98,8 @@ async fn a_flood_of_slow_names_is_bounded_and_spares_the_operator() {
     let (operator, zone) = resolver("");
     let visitor = operator.for_visitors(Denylist::default(), false);
     for number in 0..500 {
-        let (visitor, name) = (visitor.clone(), format!("n{number}.example"));
+        let visitor = visitor.clone();
+        let name = format!("n{number}.example");
         zone.set(&name, &["silence"]);
         tokio::spawn(async move { path(&visitor, &name).await });
     }

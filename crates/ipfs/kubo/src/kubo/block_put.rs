@@ -34,7 +34,8 @@ const AT_ONCE: usize = 4;
 impl Kubo {
     /// Stores a stream of blocks in batches. Each batch is protected from garbage collection before it is sent.
     pub(super) async fn put(&self, messages: BoxStream<'static, UploadMessage>) -> Result<(), IpfsError> {
-        let (record, mut roots) = (self.kept.as_ref().map(Records::begin), UploadRoots::default());
+        let record = self.kept.as_ref().map(Records::begin);
+        let mut roots = UploadRoots::default();
         let blocks = messages.filter_map(|message| ready(roots.note(message))).fuse();
         let stored = self.put_batches(blocks, record.as_ref()).await.and_then(|()| roots.finish());
         match (&record, &stored) {

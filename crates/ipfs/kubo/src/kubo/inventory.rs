@@ -97,7 +97,8 @@ impl Kubo {
     /// # Errors
     /// If the list is not complete.
     pub async fn named_pins(&self) -> Result<Vec<NamedPin>, IpfsError> {
-        let (mut pins, deadline) = (Vec::new(), || Deadline::within(self.request_timeout));
+        let mut pins = Vec::new();
+        let deadline = || Deadline::within(self.request_timeout);
         for mode in [PinMode::Recursive, PinMode::Direct] {
             let path = format!("pin/ls?stream=true&names=true&offline=true&type={}", mode.name());
             let mut answer = self.rpc.open(&path, deadline()).await?;
@@ -127,7 +128,8 @@ impl Kubo {
         });
         let deadline = || Deadline::within(self.request_timeout);
         let listed = async {
-            let (mut answer, mut is_whole) = (self.rpc.open(&path, deadline()).await?, true);
+            let mut answer = self.rpc.open(&path, deadline()).await?;
+            let mut is_whole = true;
             while let Some(line) = answer.next_line(deadline()).await? {
                 let line: Value =
                     serde_json::from_slice(&line).map_err(|error| answer.bad(error.to_string()))?;

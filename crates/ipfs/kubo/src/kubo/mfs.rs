@@ -20,8 +20,8 @@ impl Kubo {
                 link["Name"].as_str().map(escaped).zip(link["Hash"].as_str()).ok_or_else(unreadable)?;
             let there = self.query::<Value>(&format!("files/stat?arg=/{name}&offline=true")).await;
             if !there.is_ok_and(|there| there["Hash"] == cid) {
-                let (copy, deadline) =
-                    (format!("files/cp?arg=/ipfs/{cid}&arg=/{name}"), Deadline::within(self.request_timeout));
+                let copy = format!("files/cp?arg=/ipfs/{cid}&arg=/{name}");
+                let deadline = Deadline::within(self.request_timeout);
                 self.rpc.open(&copy, deadline).await?.whole(deadline, MAX_BODY).await?;
             }
         }

@@ -113,8 +113,8 @@ impl Kubo {
     /// Looks up `cids` with one request. Kubo gives up at the first that is not pinned, and says nothing of the rest.
     async fn list_until_unpinned(&self, cids: &[Cid], kind: &str) -> Result<Vec<IpfsPin>, IpfsError> {
         let arguments: String = cids.iter().map(|cid| format!("&arg={cid}")).collect();
-        let (path, deadline) =
-            (format!("pin/ls?stream=true{arguments}&type={kind}"), Deadline::within(self.request_timeout));
+        let path = format!("pin/ls?stream=true{arguments}&type={kind}");
+        let deadline = Deadline::within(self.request_timeout);
         let _turn = self.enter(Lane::Query, &path, deadline).await?;
         let mut listed = Vec::new();
         let read = async {

@@ -34,7 +34,8 @@ impl Kubo {
 
     /// Returns the sequence number of [`Kubo::stored_record`].
     pub(super) async fn stored_sequence(&self, key: PeerId) -> Option<u64> {
-        let (record, deadline) = (self.stored_record(key).await?, Deadline::within(self.request_timeout));
+        let record = self.stored_record(key).await?;
+        let deadline = Deadline::within(self.request_timeout);
         let answer = self.rpc.upload("name/inspect", deadline, vec![record], || ()).await.ok()?;
         let body = answer.whole(deadline, MAX_BODY).await.ok()?;
         serde_json::from_slice::<Value>(&body).ok()?["Entry"]["Sequence"].as_u64()
@@ -47,7 +48,8 @@ impl Kubo {
 
     async fn get_record(&self, path: &str) -> Option<Bytes> {
         let deadline = Deadline::within(LIMIT);
-        let (mut answer, mut record) = (self.rpc.open(path, deadline).await.ok()?, None);
+        let mut answer = self.rpc.open(path, deadline).await.ok()?;
+        let mut record = None;
         while let Some(line) = answer.next_line(deadline).await.ok()? {
             let event: Value = serde_json::from_slice(&line).ok()?;
             if event["Type"] == VALUE {
@@ -58,7 +60,8 @@ impl Kubo {
     }
 
     async fn put_record(&self, key: PeerId, record: Bytes) -> Result<(), IpfsError> {
-        let (path, deadline) = (self.routing_path("put", key).await, Deadline::within(LIMIT));
+        let path = self.routing_path("put", key).await;
+        let deadline = Deadline::within(LIMIT);
         let mut answer = self.rpc.upload(&path, deadline, vec![record], || ()).await?;
         while answer.next_line(deadline).await?.is_some() {}
         Ok(())

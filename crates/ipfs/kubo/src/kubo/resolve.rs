@@ -11,7 +11,9 @@ impl Kubo {
         let path = format!("resolve?arg={}", encode(&path));
         let answer: ResolveAnswer = self.query(&path).await?;
         let mut segments = answer.path.split('/');
-        let (start, namespace, root) = (segments.next(), segments.next(), segments.next());
+        let start = segments.next();
+        let namespace = segments.next();
+        let root = segments.next();
         let immutable = start == Some("") && matches!(namespace, Some("ipfs" | "ipld"));
         root.filter(|_| immutable)
             .and_then(|text| text.parse().ok())

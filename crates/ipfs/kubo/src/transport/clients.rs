@@ -41,7 +41,8 @@ impl Clients {
 
     /// Returns the client of the caller's runtime.
     pub(super) fn current(&self) -> reqwest::Result<Client> {
-        let (current, mut clients) = (Handle::current().id(), self.by_runtime.lock());
+        let current = Handle::current().id();
+        let mut clients = self.by_runtime.lock();
         if let Some((_, client)) = clients.iter().find(|(runtime, _)| *runtime == current) {
             return Ok(client.clone());
         }

@@ -36,7 +36,9 @@ async fn read(transport: &Transport) -> Result<String, String> {
 async fn call(responses: &[(&str, bool)]) -> (Vec<Result<String, String>>, usize) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let transport = transport(listener.local_addr().unwrap().port());
-    let (mut open, mut accepted, mut bodies) = (None::<TcpStream>, 0, Vec::new());
+    let mut open = None::<TcpStream>;
+    let mut accepted = 0;
+    let mut bodies = Vec::new();
     for (response, closes) in responses {
         let serve = async {
             let mut request = [0; 1024];

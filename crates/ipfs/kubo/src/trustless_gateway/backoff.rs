@@ -26,7 +26,8 @@ impl BackoffState {
             Ok(seconds) => Some(Duration::from_secs(seconds)),
             Err(_) => httpdate::parse_http_date(text).ok()?.duration_since(SystemTime::now()).ok(),
         });
-        let ((end, count), now) = (&mut *self.0.lock(), Instant::now());
+        let (end, count) = &mut *self.0.lock();
+        let now = Instant::now();
         // Requests that were sent together are refused together, which counts once.
         *count += u32::from(end.is_none_or(|end| end <= now));
         let backoff =

@@ -19,7 +19,8 @@ fn blocks(count: usize, size: usize) -> Vec<ContentBlock> {
 
 #[tokio::test]
 async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash() {
-    let (mock, folder) = (MockKubo::start().await.unwrap(), tempfile::tempdir().unwrap());
+    let mock = MockKubo::start().await.unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let start = || Kubo::new(config(&mock)).unwrap().keeping_blocks(folder.path().join("kept"));
     let kubo = start();
     let sent = blocks(20, 1 << 20);
@@ -52,7 +53,8 @@ async fn guards_are_noted_before_they_are_pinned_and_found_again_after_a_crash()
 
 #[tokio::test]
 async fn guards_are_found_again_after_their_records_were_deleted() {
-    let (mock, folder) = (MockKubo::start().await.unwrap(), tempfile::tempdir().unwrap());
+    let mock = MockKubo::start().await.unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let records = folder.path().join("kept");
     let kubo = Kubo::new(config(&mock)).unwrap().keeping_blocks(records.clone());
     kubo.put_blocks(stream::iter(blocks(2, 100)).boxed()).await.unwrap();
@@ -68,7 +70,8 @@ async fn guards_are_found_again_after_their_records_were_deleted() {
 
 #[tokio::test]
 async fn an_upload_that_the_daemon_refuses_is_due_for_release() {
-    let (mock, folder) = (MockKubo::start().await.unwrap(), tempfile::tempdir().unwrap());
+    let mock = MockKubo::start().await.unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let kubo = Kubo::new(config(&mock)).unwrap().keeping_blocks(folder.path().join("kept"));
     let refusal = br#"{"Message":"no space left on device","Code":0,"Type":"error"}"#;
     mock.script(Endpoint::DagImport, Script::ending(End::Status(500, refusal.to_vec())));

@@ -163,7 +163,8 @@ async fn a_stall_is_noticed_exactly_one_timeout_after_the_last_progress() {
     let same = *script.progress.last().unwrap();
     script.progress.extend(std::iter::repeat_n(same, 1000));
     mock.script(Endpoint::PinAdd, script);
-    let (last, latest) = (Arc::new(Mutex::new(Instant::now())), Instant::now());
+    let last = Arc::new(Mutex::new(Instant::now()));
+    let latest = Instant::now();
     let inner = last.clone();
     let sink: ProgressSink = Arc::new(move |_| *inner.lock().unwrap() = Instant::now());
     let error = kubo.pin(request(cid(1), PinDepth::RECURSIVE), sink).await.unwrap_err();
@@ -269,7 +270,8 @@ async fn other_failures_of_an_unpin_are_errors() {
     use_virtual_time();
     let mock = mock().await;
     let kubo = Kubo::new(KuboConfig { unpin_timeout: Duration::from_millis(200), ..config(&mock) }).unwrap();
-    let (node, path) = (mock.api(), format!("pin/rm?arg={}", cid(1)));
+    let node = mock.api();
+    let path = format!("pin/rm?arg={}", cid(1));
     for (end, text) in [
         (End::Error("lock held".to_owned()), format!("IPFS error ({path}). Code: 500. Message: lock held")),
         (End::Hang, format!("the IPFS daemon at {node} did not answer {path} within 0.2s")),

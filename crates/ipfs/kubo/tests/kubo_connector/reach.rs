@@ -98,7 +98,8 @@ async fn tls_front(mock: &MockKubo) -> (u16, String, Front) {
         .unwrap();
     let acceptor = TlsAcceptor::from(Arc::new(tls));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (port, address) = (listener.local_addr().unwrap().port(), mock.address());
+    let port = listener.local_addr().unwrap().port();
+    let address = mock.address();
     let front = front(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let acceptor = acceptor.clone();

@@ -94,7 +94,8 @@ impl CarReader {
     /// Creates a reader that accepts blocks of up to `max_block` bytes.
     pub fn new(max_block: usize) -> Self {
         let max_block = max_block as u64;
-        let (waiting, place) = (BytesMut::new(), Place::Start);
+        let waiting = BytesMut::new();
+        let place = Place::Start;
         Self { max_block, waiting, place, roots: None, left: None, blocks: 0, verifies: true }
     }
 
@@ -187,7 +188,8 @@ impl CarReader {
                 // Skip the CARv2 header's 16-byte characteristics field. It only describes the index, which we do not
                 // use.
                 self.waiting.advance(16);
-                let (start, length) = (self.waiting.get_u64_le(), self.waiting.get_u64_le());
+                let start = self.waiting.get_u64_le();
+                let length = self.waiting.get_u64_le();
                 self.waiting.advance(8);
                 self.left = Some(length);
                 let gap = start.checked_sub(PRAGMA + OUTER_HEADER as u64);

@@ -5,7 +5,8 @@ use rand_chacha::ChaCha8Rng;
 /// Feeds `data` to a `ChunkBuffer` in randomly sized pieces, and returns the lengths of the resulting chunks.
 fn chunk_lengths(chunker: Chunker, data: &[u8], random: &mut ChaCha8Rng) -> Vec<usize> {
     let mut chunks = ChunkBuffer::new(chunker);
-    let (mut rest, mut found) = (data, Vec::new());
+    let mut rest = data;
+    let mut found = Vec::new();
     while !rest.is_empty() {
         let space = chunks.space();
         let count = random.random_range(1..=space.len()).min(rest.len());

@@ -35,14 +35,17 @@ const ROUNDS: [u32; 64] = fractions_of_roots(3);
 
 /// The constants of FIPS 180-4: the first 32 bits after the point, in the roots of the first primes.
 const fn fractions_of_roots<const N: usize>(degree: u32) -> [u32; N] {
-    let (mut words, mut found, mut number) = ([0; N], 0, 2u128);
+    let mut words = [0; N];
+    let mut found = 0;
+    let mut number = 2u128;
     while found < N {
         let mut divisor = 2;
-        while number % divisor != 0 {
+        while !number.is_multiple_of(divisor) {
             divisor += 1;
         }
         if divisor == number {
-            let (mut root, mut bit) = (0u128, 1 << 36);
+            let mut root = 0u128;
+            let mut bit = 1 << 36;
             while bit > 0 {
                 root |= if (root | bit).pow(degree) <= number << (32 * degree) { bit } else { 0 };
                 bit >>= 1;
@@ -85,7 +88,8 @@ fn digests_in(registers: Option<Arch>, min_group: usize, messages: &[&[u8]]) -> 
     let mut longest_first = Vec::from_iter(0..messages.len());
     longest_first.sort_unstable_by_key(|place| usize::MAX - messages[*place].len());
     for group in longest_first.chunks(LANES) {
-        let (mut states, mut done) = ([START; LANES], 0);
+        let mut states = [START; LANES];
+        let mut done = 0;
         // All messages go on together until the shortest has ended.
         for (last, place) in group.iter().enumerate().rev() {
             let end = messages[*place].len() / size_of::<Block>();
@@ -115,7 +119,8 @@ fn in_pairs(states: &mut [State], messages: &[&[Block]]) {
 
 /// Hashes what follows the whole blocks of `message`.
 fn finish(mut state: State, message: &[u8]) -> [u8; 32] {
-    let (rest, mut padded) = (message.as_chunks::<64>().1, [0; 128]);
+    let rest = message.as_chunks::<64>().1;
+    let mut padded = [0; 128];
     let length = (rest.len() + 9).next_multiple_of(64);
     padded[..rest.len()].copy_from_slice(rest);
     padded[rest.len()] = 0x80;
@@ -132,7 +137,8 @@ impl WithSimd for InLanes<'_> {
 
     #[inline(always)]
     fn with_simd<S: Simd>(self, simd: S) {
-        let (Self(states, messages), lanes) = (self, S::U32_LANES);
+        let Self(states, messages) = self;
+        let lanes = S::U32_LANES;
         for (states, messages) in states.chunks_mut(lanes).zip(messages.chunks(lanes)) {
             let mut state = [simd.splat_u32s(0); 8];
             for (word, register) in cast_slice_mut::<_, u32>(&mut state).chunks_exact_mut(lanes).enumerate() {
@@ -181,12 +187,14 @@ fn sigma<S: Simd>(simd: S, x: S::u32s, first: u32, second: u32, third: S::u32s) 
 /// One block of each lane, with the names of FIPS 180-4.
 #[inline(always)]
 fn compress<S: Simd>(simd: S, state: &mut [S::u32s; 8], block: [S::u32s; 16]) {
-    let (mut w, [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h]) = (block, *state);
+    let mut w = block;
+    let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = *state;
     // Unrolled, so that `w` stays in registers and is extended while each round waits for the last. Two loops take 1.7 times as long.
     macro_rules! rounds {
         ($constants:ident, $extends:literal: $($t:literal)*) => {$(
             if $extends {
-                let (x, y) = (w[($t + 1) % 16], w[($t + 14) % 16]);
+                let x = w[($t + 1) % 16];
+                let y = w[($t + 14) % 16];
                 let sigmas = simd
                     .add_u32s(sigma(simd, x, 7, 18, shift(simd, x, 3)), sigma(simd, y, 17, 19, shift(simd, y, 10)));
                 w[$t] = simd.add_u32s(simd.add_u32s(w[$t], w[($t + 9) % 16]), sigmas);

@@ -84,13 +84,15 @@ impl<'a> DagNode<'a> {
     /// Decodes a node as strictly as Kubo does: at most one `Data` field, either before or after all the links.
     pub fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut node = Self::default();
-        let (mut has_data, mut links_ended) = (false, false);
+        let mut has_data = false;
+        let mut links_ended = false;
         while !bytes.is_empty() {
             match next_field(&mut bytes)? {
                 (DATA, _) if has_data => return Err(Malformed("it has data twice")),
                 (DATA, Value::Bytes(data)) => {
                     node.data = data;
-                    (has_data, links_ended) = (true, !node.links.is_empty());
+                    has_data = true;
+                    links_ended = !node.links.is_empty();
                 }
                 (LINK, _) if links_ended => return Err(Malformed("data stands between its links")),
                 (LINK, Value::Bytes(link)) => node.links.push(NodeLink::read(link)?),
@@ -103,7 +105,10 @@ impl<'a> DagNode<'a> {
 
 impl<'a> NodeLink<'a> {
     fn read(mut bytes: &'a [u8]) -> Result<Self, Malformed> {
-        let (mut cid, mut name, mut cumulative_size, mut last) = (None, &[][..], 0, 0);
+        let mut cid = None;
+        let mut name = &[][..];
+        let mut cumulative_size = 0;
+        let mut last = 0;
         while !bytes.is_empty() {
             let (field, value) = next_field(&mut bytes)?;
             if field <= last {

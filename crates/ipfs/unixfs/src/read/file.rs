@@ -107,7 +107,8 @@ impl FileReader {
         for (link, size) in node.links.iter().zip(sizes).rev() {
             let start = end - size;
             if *size > 0 && start < self.range.end && end > self.range.start {
-                let (cid, length) = (block.slice_ref(link.cid), Some(*size));
+                let cid = block.slice_ref(link.cid);
+                let length = Some(*size);
                 self.parts.push(Part { cid, start, length, depth: part.depth + 1 });
             }
             end = start;
@@ -128,7 +129,8 @@ impl FileReader {
     /// Buffers the part of `data` that lies in the requested range. `start` is the file offset of `data`.
     fn read(&mut self, start: u64, data: Bytes) {
         let place = |at: u64| at.saturating_sub(start).min(data.len() as u64) as usize;
-        let (from, until) = (place(self.range.start), place(self.range.end));
+        let from = place(self.range.start);
+        let until = place(self.range.end);
         self.ready = data.slice(from..until.max(from));
     }
 }

@@ -61,7 +61,8 @@ impl PathReader {
     pub fn supply(&mut self, block: Bytes) -> Result<(), ReadError> {
         let (node, message) = parse(&self.at, &block)?;
         let name = self.names.front().ok_or(ReadError::NotNeeded)?;
-        let (mut found, mut below) = (None, None);
+        let mut found = None;
+        let mut below = None;
         match message.kind {
             Kind::Folder if self.position == Position::ROOT => {
                 found = node.links.iter().find(|link| link.name == *name);

@@ -49,7 +49,8 @@ impl Resolver {
         }
         loop {
             if let Some(found) = self.found.take() {
-                (self.at, self.folder) = (found, None);
+                self.at = found;
+                self.folder = None;
                 return Ok(Step::Ready(found));
             }
             if let Some(folder) = &mut self.folder {
@@ -79,7 +80,8 @@ impl Resolver {
         }
         let codec = Codec::of(&self.at).ok_or(ReadError::NotNeeded)?;
         codec.links(&block).map_err(|cause| ReadError::Malformed { cid: self.at.into(), cause })?;
-        let (mut value, mut signed) = (&block[..], codec.signed(&block));
+        let mut value = &block[..];
+        let mut signed = codec.signed(&block);
         self.found = codec.link(value);
         while self.found.is_none()
             && let Some(name) = self.names.pop_front()

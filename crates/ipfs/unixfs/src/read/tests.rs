@@ -79,11 +79,13 @@ fn files_of_all_shapes_are_read_whole_and_in_part() {
         };
         let options = flags.options().unwrap();
         for length in [0, 1, 100, 101, 30_000] {
-            let (content, mut store) = (&content[..length], Store::new());
+            let content = &content[..length];
+            let mut store = Store::new();
             let root = import(&mut store, &options, content).cid;
             assert_eq!(read(&store, &root, 0..u64::MAX).unwrap(), content, "{flags:?}");
             for _ in 0..20 {
-                let (start, end) = (random.random_range(0..=length + 9), random.random_range(0..=length + 9));
+                let start = random.random_range(0..=length + 9);
+                let end = random.random_range(0..=length + 9);
                 let expected = content.get(start..end.min(length)).unwrap_or_default();
                 assert_eq!(
                     read(&store, &root, start as u64..end as u64).unwrap(),
@@ -100,7 +102,8 @@ fn files_of_all_shapes_are_read_whole_and_in_part() {
 #[test]
 fn a_reader_needs_only_the_blocks_of_its_range() {
     let options = AddFlags { chunker: Some("size-10".to_owned()), ..AddFlags::default() }.options().unwrap();
-    let (content, mut store) = ((0..100).collect::<Vec<u8>>(), Store::new());
+    let content = (0..100).collect::<Vec<u8>>();
+    let mut store = Store::new();
     let root = import(&mut store, &options, &content).cid;
     let mut reader = FileReader::new(&root, 25..70);
     assert_eq!(reader.size(), None);

@@ -57,7 +57,8 @@ impl Entries {
         piece.extend(number.to_le_bytes());
         let entry = self.places.len() as u32;
         self.places.push(place);
-        let (pieces, places) = (&self.pieces, &self.places);
+        let pieces = &self.pieces;
+        let places = &self.places;
         let hash_again = |entry: &u32| HASHES.hash_one(read(pieces, places[*entry as usize]).0);
         self.by_name.insert_unique(HASHES.hash_one(name), entry, hash_again);
         true

@@ -101,7 +101,8 @@ impl Folders {
         };
         self.split = None;
         let made = &mut self.made[number];
-        (made.cid, made.cumulative_size) = (link.cid.to_bytes().into(), link.cumulative_size);
+        made.cid = link.cid.to_bytes().into();
+        made.cumulative_size = link.cumulative_size;
         made.name = self.folders.pop().map(|folder| folder.name).unwrap_or_default();
         Ok(block)
     }

@@ -65,7 +65,8 @@ fn scalar(first: u8, number: u64) -> Option<Node> {
         FALSE | TRUE => Some(Node::Bool(first == TRUE)),
         NULL | UNDEFINED => Some(Node::Null),
         FLOAT_16 => {
-            let (exponent, fraction) = ((number >> 10) as i32 & 31, (number & 1023) as f64);
+            let exponent = (number >> 10) as i32 & 31;
+            let fraction = (number & 1023) as f64;
             let size = match exponent {
                 0 => fraction * 2f64.powi(-24),
                 31 => return None,

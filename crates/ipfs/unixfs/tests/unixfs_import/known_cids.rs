@@ -61,7 +61,8 @@ fn check_seeded(profile: Profile, seed: &str, size: usize, expected: &str) {
 
 #[test]
 fn files_of_the_profiles() {
-    let (v0, v1) = (Profile::UnixfsV0_2015, Profile::UnixfsV1_2025);
+    let v0 = Profile::UnixfsV0_2015;
+    let v1 = Profile::UnixfsV1_2025;
     for (profile, expected) in [
         (v0, "Qmf412jQZiuVUtdgnB36FXFX7xg5V6KEbSJ4dpQuhkLyfD"),
         (v1, "bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e"),
@@ -74,10 +75,8 @@ fn files_of_the_profiles() {
     check_seeded(v0, "chunk-v0-seed", 262_145, "QmYyLxtzZyW22zpoVAtKANLRHpDjZtNeDjQdJrcQNWoRkJ");
     check_seeded(v0, "v0-seed", 174 << 18, "QmUbBALi174SnogsUzLpYbD4xPiBSFANF4iztWCsHbMKh2");
     check_seeded(v0, "v0-seed", (174 << 18) + 1, "QmV81WL765sC8DXsRhE5fJv2rwhS4icHRaf3J9Zk5FdRnW");
-    let (full, more) = (
-        "bafkreiacndfy443ter6qr2tmbbdhadvxxheowwf75s6zehscklu6ezxmta",
-        "bafybeigmix7t42i6jacydtquhet7srwvgpizfg7gjbq7627d35mjomtu64",
-    );
+    let full = "bafkreiacndfy443ter6qr2tmbbdhadvxxheowwf75s6zehscklu6ezxmta";
+    let more = "bafybeigmix7t42i6jacydtquhet7srwvgpizfg7gjbq7627d35mjomtu64";
     check_seeded(v1, "chunk-v1-seed", 1 << 20, full);
     check_seeded(v1, "chunk-v1-seed", (1 << 20) + 1, more);
 }
@@ -121,12 +120,12 @@ fn every_hash_function_that_kubo_takes() {
 #[test]
 #[ignore = "slow"]
 fn large_files_of_the_newer_profile() {
-    let (full, more) = (
-        "bafybeihmf37wcuvtx4hpu7he5zl5qaf2ineo2lqlfrapokkm5zzw7zyhvm",
-        "bafybeibdsi225ugbkmpbdohnxioyab6jsqrmkts3twhpvfnzp77xtzpyhe",
-    );
-    let (options, size) = (Profile::UnixfsV1_2025.flags().options().unwrap(), 1 << 30);
-    let (bytes, format) = (seeded("v1-2025-seed", size + 1), LeafFormat::new(&options));
+    let full = "bafybeihmf37wcuvtx4hpu7he5zl5qaf2ineo2lqlfrapokkm5zzw7zyhvm";
+    let more = "bafybeibdsi225ugbkmpbdohnxioyab6jsqrmkts3twhpvfnzp77xtzpyhe";
+    let options = Profile::UnixfsV1_2025.flags().options().unwrap();
+    let size = 1 << 30;
+    let bytes = seeded("v1-2025-seed", size + 1);
+    let format = LeafFormat::new(&options);
     let leaf = |chunk: &[u8]| format.leaf(Chunk::copy_from(chunk)).unwrap();
     // The second file is the first and one more byte, so each leaf is hashed once for both.
     let mut trees = [(); 2].map(|()| FileTree::new(&options, Attributes::default()));
@@ -156,7 +155,8 @@ fn named_by_seed(profile: Profile, seed: &str, count: usize, length: usize, last
 
 #[test]
 fn folders_at_the_size_where_they_are_split() {
-    let (v0, v1) = (Profile::UnixfsV0_2015, Profile::UnixfsV1_2025);
+    let v0 = Profile::UnixfsV0_2015;
+    let v1 = Profile::UnixfsV1_2025;
     for (profile, seed, count, length, last, expected) in [
         (v0, "hamt-unixfs-v0-2015", 4096, 30, 30, "QmX5GtRk3TSSEHtdrykgqm4eqMEn3n2XhfkFAis5fjyZmN"),
         (v0, "hamt-unixfs-v0-2015", 4033, 31, 31, "QmeMiJzmhpJAUgynAcxTQYek5PPKgdv3qEvFsdV3XpVnvP"),

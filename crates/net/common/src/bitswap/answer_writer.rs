@@ -71,7 +71,8 @@ async fn write_due(shared: &Arc<Shared>, session: &Arc<Session>, stream: &mut Ou
 async fn read_answers(shared: &Arc<Shared>, session: &Arc<Session>, dialect: Dialect) -> Vec<Vec<u8>> {
     // This cannot fail, because nobody closes the semaphore.
     let _permit = shared.reads.acquire().await;
-    let (for_thread, of_peer) = (Arc::clone(shared), Arc::clone(session));
+    let for_thread = Arc::clone(shared);
+    let of_peer = Arc::clone(session);
     let made = tokio::task::spawn_blocking(move || make_answers(&for_thread, &of_peer, dialect)).await;
     made.unwrap_or_else(|_| {
         tracing::error!(

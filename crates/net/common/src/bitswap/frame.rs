@@ -79,7 +79,9 @@ impl<S: AsyncRead + Unpin> FrameReader<S> {
     /// Reads the rest of the varint length prefix that starts with the byte `first`. Non-minimal encodings are
     /// accepted, because some implementations send them.
     async fn length(&mut self, first: u8) -> Result<usize, FrameError> {
-        let (mut byte, mut length, mut shift) = (first, 0u64, 0u32);
+        let mut byte = first;
+        let mut length = 0u64;
+        let mut shift = 0u32;
         loop {
             length |= u64::from(byte & 0x7f) << shift;
             if byte & 0x80 == 0 {

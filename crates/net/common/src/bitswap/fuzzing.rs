@@ -23,7 +23,8 @@ fn one(bytes: &[u8]) {
     let Ok(mut message) = Message::decode(bytes) else { return };
     let blocks = Message::decode_with(bytes, any_cid).map(|message| message.blocks).unwrap_or_default();
     assert!(blocks.iter().all(|(cid, data)| cluster_unixfs::cid_format::matches(cid, data) == Some(true)));
-    (message.foreign, message.skipped) = (0, 0);
+    message.foreign = 0;
+    message.skipped = 0;
     let frame = message.clone().encode(Dialect::Current);
     // Skip the varint length prefix.
     let start = frame.iter().take_while(|byte| **byte >= 0x80).count() + 1;

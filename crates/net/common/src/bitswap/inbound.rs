@@ -40,7 +40,8 @@ pub(super) async fn read_stream(
     stream: BoxedStream,
     permit: OwnedSemaphorePermit,
 ) {
-    let (mut reader, mut place) = (FrameReader::new(stream), None);
+    let mut reader = FrameReader::new(stream);
+    let mut place = None;
     match read_messages(&shared, &session, &mut reader, &mut place).await {
         Ok(()) => {
             let _ = timeout(CLOSE_DEADLINE, reader.into_inner().close()).await;

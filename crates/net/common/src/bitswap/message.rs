@@ -105,7 +105,8 @@ impl Message {
         input: impl Buf + Clone,
         name: fn(&[u8], &[u8]) -> Option<Cid>,
     ) -> Result<Self, Malformed> {
-        let (mut message, mut named) = (Self::default(), Vec::new());
+        let mut message = Self::default();
+        let mut named = Vec::new();
         for field in fields(input) {
             let Envelope { wantlist, bare_blocks, blocks, presences, announcement } = field?;
             for field in fields(&wantlist[..]) {

@@ -22,11 +22,13 @@ impl Answers {
     pub(super) async fn ask(session: Arc<Session>, cids: &[Cid], kind: WantKind) -> Option<Self> {
         let cids = cids[..cids.len().min(MAX_ASKED)].to_vec();
         let mut places = session.open_wants.clone().acquire_many_owned(cids.len() as u32).await.ok()?;
-        let ((answers, arrived), bytes) = (mpsc::channel(cids.len().max(1)), Arc::default());
+        let (answers, arrived) = mpsc::channel(cids.len().max(1));
+        let bytes = Arc::default();
         let mut asks = session.asks.lock();
         asks.is_used = true;
         for (index, cid) in cids.iter().enumerate() {
-            let (answers, bytes) = (answers.clone(), Arc::clone(&bytes));
+            let answers = answers.clone();
+            let bytes = Arc::clone(&bytes);
             let waiters = asks.waiting.entry(*cid.hash()).or_default();
             waiters.push(Waiter { index, kind, answers, bytes, place: places.split(1) });
             let wants_block = waiters.iter().any(|waiter| waiter.kind == WantKind::Block);

@@ -72,7 +72,8 @@ pub fn fields<M: Message + Default>(
 ) -> impl Iterator<Item = Result<M, DecodeError>> {
     iter::from_fn(move || {
         input.has_remaining().then(|| {
-            let (start, before) = (input.clone(), input.remaining());
+            let start = input.clone();
+            let before = input.remaining();
             let (field, wire_type) = decode_key(&mut input)?;
             skip_field(wire_type, field, &mut input, DecodeContext::default())?;
             M::decode(start.take(before - input.remaining()))

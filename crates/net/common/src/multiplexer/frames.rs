@@ -104,7 +104,8 @@ mod tests {
         ]
         .concat();
         for size in 1..=bytes.len() {
-            let (mut frames, mut closed) = (Frames::default(), Vec::new());
+            let mut frames = Frames::default();
+            let mut closed = Vec::new();
             for piece in bytes.chunks(size) {
                 frames.advance(piece, |header| closed.extend(header.closed_stream()));
             }

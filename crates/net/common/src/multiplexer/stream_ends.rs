@@ -63,7 +63,8 @@ impl StreamEnds {
 
     /// Wraps a new stream. Call this before yamux reads another frame.
     pub(super) fn track(&self, inner: yamux::Stream) -> Stream {
-        let (id, mut record) = (inner.id().val(), self.0.lock());
+        let id = inner.id().val();
+        let mut record = self.0.lock();
         let is_closed = AtomicBool::new(record.closed_last == Some(id));
         let input = Arc::new(Input { is_closed, reader: AtomicWaker::new() });
         record.inputs.insert(id, input.clone());
@@ -108,7 +109,8 @@ pub struct Stream {
 
 impl Drop for Stream {
     fn drop(&mut self) {
-        let (id, mut record) = (self.inner.id().val(), self.ends.0.lock());
+        let id = self.inner.id().val();
+        let mut record = self.ends.0.lock();
         record.inputs.remove(&id);
         if !self.is_output_closed && !self.inner.is_closed() {
             record.abandoned.insert(id);

@@ -131,7 +131,8 @@ async fn closing_a_dead_connection_ends_the_wait_of_its_readers() {
 #[tokio::test(start_paused = true)]
 async fn one_frame_may_open_fill_and_close_a_stream() -> io::Result<()> {
     let (near, far) = tokio::io::duplex(1024);
-    let (mut near, mut far) = (near.compat(), Multiplexer::ROOMY.start(far.compat(), Mode::Server));
+    let mut near = near.compat();
+    let mut far = Multiplexer::ROOMY.start(far.compat(), Mode::Server);
     let syn_and_fin = 1 | 4;
     near.write_all(&[0, 0, 0, syn_and_fin, 0, 0, 0, 1, 0, 0, 0, 1, 7]).await?;
     assert_eq!(rest(&mut accept(&mut far).await).await, (vec![7], Ok(())));
@@ -140,10 +141,11 @@ async fn one_frame_may_open_fill_and_close_a_stream() -> io::Result<()> {
 
 #[tokio::test(start_paused = true)]
 async fn nothing_is_remembered_of_streams_that_are_over() {
-    let ((near, far), ends) = (tokio::io::duplex(PIPE), StreamEnds::default());
+    let (near, far) = tokio::io::duplex(PIPE);
+    let ends = StreamEnds::default();
     let connection = Connection::new(ends.watch(far.compat()), Config::default(), Mode::Server);
-    let (mut near, mut far) =
-        (Multiplexer::ROOMY.start(near.compat(), Mode::Client), DrivenMuxer::spawn(connection, ends.clone()));
+    let mut near = Multiplexer::ROOMY.start(near.compat(), Mode::Client);
+    let mut far = DrivenMuxer::spawn(connection, ends.clone());
     for closes in [true, false] {
         let (_caller, mut called) = call(&mut near, &mut far).await;
         assert!(!ends.is_empty());

@@ -111,7 +111,8 @@ impl Mapping {
             lifetime_seconds: u32::try_from(LIFETIME.as_secs()).ok(),
             timeout_config: Some(RETRIES),
         };
-        let (router, local) = (route.router.into(), route.local.into());
+        let router = route.router.into();
+        let local = route.local.into();
         let kind = if port.is_udp { InternetProtocol::Udp } else { InternetProtocol::Tcp };
         Self::granted(PortMapping::new(router, local, kind, port.number, options).await?).await
     }

@@ -37,7 +37,8 @@ fn default_router(table: &str) -> Option<Ipv4Addr> {
     let routes = table.lines().skip(1).filter_map(|line| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let [_, "00000000", router, flags, _, _, metric, "00000000", ..] = fields[..] else { return None };
-        let (router, flags) = (u32::from_str_radix(router, 16).ok()?, u32::from_str_radix(flags, 16).ok()?);
+        let router = u32::from_str_radix(router, 16).ok()?;
+        let flags = u32::from_str_radix(flags, 16).ok()?;
         // The kernel prints the address as a number in the machine's own byte order.
         let router = Ipv4Addr::from(router.to_ne_bytes());
         (flags & UP_AND_GATEWAY == UP_AND_GATEWAY).then_some((metric.parse::<u32>().ok()?, router))

@@ -190,7 +190,8 @@ impl AnnouncedKeys {
     pub(super) fn page(&self, list: List, places: RangeInclusive<u128>, limit: usize) -> Result<Vec<Entry>> {
         let [from, to] =
             [places.start(), places.end()].map(|end| Bound::Included(end.to_be_bytes().to_vec()));
-        let (mut cursor, mut page) = (Cursor::range(list.tree(), from, to), Vec::new());
+        let mut cursor = Cursor::range(list.tree(), from, to);
+        let mut page = Vec::new();
         while !cursor.is_done() && page.len() < limit {
             let rows = cursor.next_page(&*self.store, limit - page.len())?;
             page.extend(rows.into_iter().map(|(key, multihash)| Entry { key: Key(number(&key)), multihash }));
@@ -218,9 +219,11 @@ impl AnnouncedKeys {
         let view = self.store.snapshot()?;
         let mut change = Change { view: &*view, batch: Batch::new(), growth: [0; 3] };
         make(&mut change)?;
-        let (Change { mut batch, growth, .. }, mut lengths) = (change, [0; 3]);
+        let Change { mut batch, growth, .. } = change;
+        let mut lengths = [0; 3];
         for list in [List::All, List::Roots, List::Blocks] {
-            let (at, row) = (list as usize, list.length_row());
+            let at = list as usize;
+            let row = list.length_row();
             let before = view.get(Tree::Meta, &row)?.map_or(0, |row| number(&row) as u64);
             lengths[at] = before.saturating_add_signed(growth[at]);
             if growth[at] != 0 {

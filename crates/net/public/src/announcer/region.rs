@@ -79,7 +79,8 @@ struct Lane<'a> {
 
 impl Lane<'_> {
     async fn announce(&mut self, mut entries: &[Entry]) {
-        let (mut failures, mut refusals) = (0, 0);
+        let mut failures = 0;
+        let mut refusals = 0;
         while let Some(first) = entries.first() {
             let known =
                 self.last.take().filter(|last| last.has(first.key) && last.found.elapsed() < FRESH_FOR);
@@ -95,7 +96,9 @@ impl Lane<'_> {
                 if 2 * taken > sent || refusals == ATTEMPTS {
                     // Servers that have gone are replaced by looking again.
                     self.last = (10 * taken >= 9 * sent).then_some(region);
-                    (entries, failures, refusals) = (rest, 0, 0);
+                    entries = rest;
+                    failures = 0;
+                    refusals = 0;
                     continue;
                 }
             }
@@ -113,7 +116,8 @@ impl Region {
     /// Finds the smallest region around `first` that has enough servers, unless not even the `next` key lies in it.
     /// `None` if no server answers.
     async fn around(dht: &Dht, first: &Entry, next: Option<&Entry>) -> Option<Self> {
-        let (prefix, found) = (first.key, Instant::now());
+        let prefix = first.key;
+        let found = Instant::now();
         let mut region = Self { prefix, bits: u128::BITS, servers: BTreeMap::new(), found };
         let horizon = region.look_at(dht, first.multihash.clone()).await;
         if region.servers.is_empty() {

@@ -96,7 +96,8 @@ impl World {
             (0..).map(server).filter(|(key, _)| is_settled(*key)).take(servers).collect();
         servers.sort_by_key(|(key, _)| *key);
         let (requests, longest_gap, receivers) = Default::default();
-        let (last, node) = ((0..=keys).map(|_| 0.into()).collect(), Arc::new(Numbered(keys.into())));
+        let last = (0..=keys).map(|_| 0.into()).collect();
+        let node = Arc::new(Numbered(keys.into()));
         Arc::new(Self { servers, began: Instant::now(), requests, last, longest_gap, receivers, node })
     }
 
@@ -131,7 +132,8 @@ impl World {
         let own = PeerId::from_multihash(*cid(0).hash()).unwrap();
         let dht = Arc::new(Dht::new(own, self.clone()));
         dht.set_seeds(self.servers.iter().take(3).map(|(_, server)| server.clone()).collect());
-        let (offered, began) = (Offered { holdings: self.node.clone(), denylist }, self.began);
+        let offered = Offered { holdings: self.node.clone(), denylist };
+        let began = self.began;
         let clock = Box::new(move || UnixMillis(1_800_000_000_000).plus(began.elapsed()));
         let announcer =
             Announcer { dht, dials: 200, keys: keys.clone(), offered, own: Key::of_peer(&own), clock };

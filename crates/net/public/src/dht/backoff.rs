@@ -55,7 +55,8 @@ mod tests {
     async fn a_server_is_skipped_for_a_while_but_not_after_an_outage_or_at_another_address() {
         let id = libp2p::PeerId::random();
         let at = |last| FoundPeer { id, addresses: vec![std::net::Ipv4Addr::new(11, 0, 0, last).into()] };
-        let (mut backoff, due) = (ServerBackoff::default(), Instant::now());
+        let mut backoff = ServerBackoff::default();
+        let due = Instant::now();
         tokio::time::advance(Duration::from_secs(5)).await;
         backoff.on_failure(&at(1), due);
         backoff.on_answer();

@@ -131,8 +131,8 @@ pub(crate) fn name_in(key: &[u8]) -> Option<PeerId> {
 /// Encodes one message for each multihash, which says that `provider` has that block. Servers do not answer these.
 pub(crate) fn add_provider(provider: &FoundPeer, multihashes: &[&[u8]]) -> Vec<u8> {
     let providers = vec![write_peer(provider)];
-    let (mut message, mut all) =
-        (Message { kind: ADD_PROVIDER, providers, ..Message::default() }, Vec::new());
+    let mut message = Message { kind: ADD_PROVIDER, providers, ..Message::default() };
+    let mut all = Vec::new();
     for multihash in multihashes {
         message.key = multihash.to_vec();
         // A vector always has room.

@@ -98,7 +98,8 @@ impl DhtRecords {
         from: Source,
         now: UnixMillis,
     ) -> Result<()> {
-        let (mut usage, id) = (self.usage.lock(), peer.id.to_bytes());
+        let mut usage = self.usage.lock();
+        let id = peer.id.to_bytes();
         if self.put(&mut usage, (ADDRESSES, &id), &write_peer(peer), from, now)? {
             let key = [&Key::of(multihash).0.to_be_bytes()[..], &id].concat();
             self.put(&mut usage, (PROVIDERS, &key), &[], from, now)?;
@@ -141,7 +142,8 @@ impl DhtRecords {
         for tree in [PROVIDERS, ADDRESSES, NAMES] {
             let mut cursor = Cursor::all(tree);
             while !cursor.is_done() && !is_stopping() {
-                let (_writing, mut expired) = (self.usage.lock(), Batch::default());
+                let _writing = self.usage.lock();
+                let mut expired = Batch::default();
                 for (key, value) in cursor.next_page(&*self.store, PAGE)? {
                     match read(&value, now) {
                         Some((_, source, _)) => counted.add(source, (key.len() + value.len()) as u64),
@@ -214,8 +216,10 @@ mod tests {
 
     #[test]
     fn a_flood_leaves_room_for_others_also_after_a_restart_and_expires() {
-        let (store, now) = (Arc::new(MemoryStore::new()), UnixMillis(1));
-        let (flooder, other) = (provider(), provider());
+        let store = Arc::new(MemoryStore::new());
+        let now = UnixMillis(1);
+        let flooder = provider();
+        let other = provider();
         for round in 0..3u32 {
             let records = DhtRecords::new(store.clone(), 20_000);
             records.sweep(now, || false).unwrap();
@@ -238,11 +242,9 @@ mod tests {
 
     #[test]
     fn an_older_record_of_a_name_does_not_replace_a_newer_one() {
-        let (records, key, now) = (
-            DhtRecords::new(Arc::new(MemoryStore::new()), 1 << 20),
-            Keypair::generate_ed25519(),
-            UnixMillis(1),
-        );
+        let records = DhtRecords::new(Arc::new(MemoryStore::new()), 1 << 20);
+        let key = Keypair::generate_ed25519();
+        let now = UnixMillis(1);
         let name = key.public().to_peer_id();
         let kept = [2, 1, 3, 3].map(|sequence| {
             let bytes =

@@ -87,7 +87,8 @@ impl Servers for StreamServers {
 
     fn provide<'a>(&'a self, server: &'a FoundPeer, multihashes: Vec<&'a [u8]>) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            let (own, multihashes) = (&self.0.announced(), &multihashes);
+            let own = &self.0.announced();
+            let multihashes = &multihashes;
             let send = |mut stream: BoxedStream| async move {
                 for some in multihashes.chunks(RECORDS_PER_WRITE) {
                     write_all(&mut stream, &add_provider(own, some), ANSWER_LIMIT).await.ok()?;

@@ -132,7 +132,8 @@ impl Service {
     /// Runs the job that removes expired records.
     pub(crate) async fn sweep(self: Arc<Self>, stop: CancellationToken) {
         loop {
-            let (records, stop) = (self.records.clone(), stop.clone());
+            let records = self.records.clone();
+            let stop = stop.clone();
             if let Ok(Err(error)) =
                 cluster_runtime::blocking(move || records.sweep(now(), || stop.is_cancelled())).await
             {
@@ -146,8 +147,9 @@ impl Service {
         &self,
         work: impl FnOnce(&DhtRecords, &Offered) -> Result<T, StoreError> + Send + 'static,
     ) -> Option<T> {
-        let (_turn, records, offered) =
-            (self.turns.acquire().await, self.records.clone(), self.offered.clone());
+        let _turn = self.turns.acquire().await;
+        let records = self.records.clone();
+        let offered = self.offered.clone();
         let done = cluster_runtime::blocking(move || work(&records, &offered)).await.ok()?;
         done.inspect_err(
             |error| tracing::debug!(target: "public", error = %ErrorChain(error), "cannot serve the DHT"),

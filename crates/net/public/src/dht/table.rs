@@ -31,7 +31,8 @@ impl Table {
     /// Adds a server if its bucket has room. Old servers stay until they fail, because they tend to last.
     pub(super) fn add(&mut self, server: &FoundPeer) {
         let key = Key::of_peer(&server.id);
-        let (own, shared) = (self.own, self.own.shared_bits(key));
+        let own = self.own;
+        let shared = self.own.shared_bits(key);
         let bucket = || self.servers.iter().filter(move |(other, _)| own.shared_bits(*other) == shared);
         if bucket().count() < COPIES
             && bucket().all(|(other, _)| *other != key)

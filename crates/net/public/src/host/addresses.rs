@@ -126,7 +126,8 @@ mod tests {
 
     #[test]
     fn private_addresses_of_strangers_are_dropped_and_the_rest_is_bounded() {
-        let (id, relay) = (PeerId::random(), PeerId::random());
+        let id = PeerId::random();
+        let relay = PeerId::random();
         let mut named: Vec<_> =
             (0..20).map(|port| format!("/ip6/3fff::1/udp/{port}/webrtc-direct")).collect();
         named.extend(["/ip4/10.0.0.1/tcp/1", "/ip6/::1/tcp/1", "/unix/socket"].map(String::from));

@@ -75,12 +75,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_crowd_displaces_itself_and_not_a_peer_that_gets_blocks() {
-        let (mut all, reader) = (Connections::default(), PeerId::random());
+        let mut all = Connections::default();
+        let reader = PeerId::random();
         let remote: Multiaddr = "/ip6/3fff::1/tcp/1".parse().unwrap();
         let began = Instant::now();
         for number in 0..100 {
             let peer = if number == 0 { reader } else { PeerId::random() };
-            let (remote, since) = (remote.clone(), Instant::now());
+            let remote = remote.clone();
+            let since = Instant::now();
             let one = Connection { peer, remote, is_incoming: true, is_relayed: false, since, used: None };
             all.0.insert(ConnectionId::new_unchecked(number), one);
             all.trim(40, |peer| (*peer == reader).then_some(began));

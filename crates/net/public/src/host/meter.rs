@@ -28,10 +28,12 @@ impl Meter {
 
     pub(crate) fn read(&self) -> Traffic {
         let (then, before, rates) = &mut *self.sample.lock();
-        let (totals, span) = (self.bytes.totals(), then.elapsed().as_secs_f64());
+        let totals = self.bytes.totals();
+        let span = then.elapsed().as_secs_f64();
         if span >= SHORTEST_SPAN {
             *rates = [0, 1].map(|way| (totals[way] - before[way]) as f64 / span);
-            (*then, *before) = (Instant::now(), totals);
+            *then = Instant::now();
+            *before = totals;
         }
         Traffic { received: totals[0], sent: totals[1], rate_received: rates[0], rate_sent: rates[1] }
     }

@@ -225,7 +225,8 @@ mod tests {
     async fn each_forwarded_port_is_announced_for_as_long_as_it_is_reached() {
         let ports = ["tcp/4001", "udp/4001/quic-v1", "tcp/4002/ws"];
         let at = |ip: &str| ports.map(|port| address(&format!("/ip6/{ip}/{port}"))).to_vec();
-        let (mut reach, outside) = (Reach { listening: at("fd00::2"), ..Reach::default() }, at("3fff::1"));
+        let mut reach = Reach { listening: at("fd00::2"), ..Reach::default() };
+        let outside = at("3fff::1");
         for sees in ["/ip6/3fff::1/tcp/50001", "/ip6/3fff::1/tcp/50002", "/ip6/3fff:bad::1/tcp/1"] {
             reach.on_witness(Witness {
                 id: PeerId::random(),

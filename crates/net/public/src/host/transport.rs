@@ -68,7 +68,8 @@ pub(super) fn build(
         .boxed();
     let mut quic = libp2p_quic::Config::new(key);
     quic.max_concurrent_stream_limit = MAX_STREAMS;
-    (quic.max_connection_data, quic.max_stream_data) = (QUIC_UNREAD, QUIC_UNREAD / 2);
+    quic.max_connection_data = QUIC_UNREAD;
+    quic.max_stream_data = QUIC_UNREAD / 2;
     quic.max_idle_timeout = QUIC_IDLE;
     quic.keep_alive_interval = Duration::from_millis(u64::from(QUIC_IDLE) / 3);
     let quic = DialFilter::new(libp2p_quic::tokio::Transport::new(quic), vouched.clone())

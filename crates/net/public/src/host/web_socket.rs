@@ -185,7 +185,8 @@ async fn accept(socket: BoxedStream) -> io::Result<BoxedStream> {
 fn as_bytes(mut builder: Builder<BoxedStream>) -> BoxedStream {
     builder.set_max_message_size(MAX_MESSAGE);
     builder.set_max_frame_size(MAX_MESSAGE);
-    let ((mut sender, mut receiver), (ours, theirs)) = (builder.finish(), tokio::io::duplex(BUFFER));
+    let (mut sender, mut receiver) = builder.finish();
+    let (ours, theirs) = tokio::io::duplex(BUFFER);
     let (mut from_host, mut to_host) = tokio::io::split(ours);
     let receiving = async move {
         let mut message = Vec::new();
@@ -222,7 +223,8 @@ mod tests {
         let mut client = handshake::Client::new(near.compat(), "a.example", "/");
         let (stream, answer) = tokio::join!(accept(Box::pin(far.compat())), client.handshake());
         assert!(matches!(answer.unwrap(), ServerResponse::Accepted { .. }));
-        let (mut stream, (mut sender, mut receiver)) = (stream.unwrap(), client.into_builder().finish());
+        let mut stream = stream.unwrap();
+        let (mut sender, mut receiver) = client.into_builder().finish();
         let mut bytes = Vec::new();
         stream.write_all(b"out").await.unwrap();
         receiver.receive_data(&mut bytes).await.unwrap();

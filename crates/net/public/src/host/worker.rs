@@ -175,7 +175,8 @@ impl Worker {
         if self.checking.is_empty()
             && let Some((address, witness)) = self.reach.next_check(|peer| self.swarm.is_connected(peer))
         {
-            let (autonat, host) = (self.autonat.clone(), self.host.clone());
+            let autonat = self.autonat.clone();
+            let host = self.host.clone();
             self.checking
                 .spawn(async move { (address.clone(), autonat.check(&host, &witness, &address).await) });
         }
@@ -283,7 +284,8 @@ impl Worker {
         if serves(&[relay::HOP_PROTOCOL_NAME]) {
             self.possible_relays.insert(id, without_peer(&dialled.remote));
         }
-        let (has_v1, has_v2) = (serves(autonat::V1), serves(autonat::V2));
+        let has_v1 = serves(autonat::V1);
+        let has_v2 = serves(autonat::V2);
         self.reach.on_witness(Witness {
             id,
             sees: info.observed_addr.iter().take(3).collect(),
@@ -293,7 +295,8 @@ impl Worker {
     }
 
     fn on_connected(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
-        let (remote, is_relayed) = (endpoint.get_remote_address().clone(), endpoint.is_relayed());
+        let remote = endpoint.get_remote_address().clone();
+        let is_relayed = endpoint.is_relayed();
         let is_incoming = endpoint.is_listener();
         if is_incoming && self.connections.is_crowded(&remote) {
             self.swarm.close_connection(id);
@@ -303,7 +306,8 @@ impl Worker {
         let stranger =
             PublicConnection { remote: remote.clone(), is_incoming, latency, addresses, introduction };
         // Somebody waits for an outgoing one, so it must not be the first to be trimmed.
-        let (since, used) = (Instant::now(), (!is_incoming).then(Instant::now));
+        let since = Instant::now();
+        let used = (!is_incoming).then(Instant::now);
         let one = Connection { peer, remote, is_incoming, is_relayed, since, used };
         self.connections.0.insert(id, one);
         if !is_relayed {

@@ -52,7 +52,8 @@ impl PublicSwarm for PublicNetwork {
 
     fn announce_now(&self, cid: Cid) -> BoxFuture<'_, Result<(), SourceError>> {
         Box::pin(async move {
-            let (dht, key) = (&self.providers.routing.dht, cid.hash().to_bytes());
+            let dht = &self.providers.routing.dht;
+            let key = cid.hash().to_bytes();
             if !dht.servers.has_address() {
                 return Err(SourceError("this peer has no public address yet".to_owned()));
             }

@@ -1,10 +1,6 @@
 //! Asks other peers for blocks of content.
 
-use super::{
-    IDLE_LIMIT, STALL_LIMIT,
-    frame::{self, Version},
-    scheduler::Scheduler,
-};
+use super::{IDLE_LIMIT, STALL_LIMIT, frame, scheduler::Scheduler};
 use crate::{
     BoxedStream, OpenError, OpenStreams,
     host::CONTENT_PROTOCOLS,
@@ -74,7 +70,7 @@ impl OtherPeer {
         let _slot = pool.scheduler.admit(*peer, (!is_probe).then_some(request.priority)).await;
         let idle = pool.idle.lock().get_mut(peer).and_then(Vec::pop);
         if let Some((stream, _)) = idle {
-            match self.exchange(Version::Two, stream, request, is_probe).await {
+            match self.exchange(stream, request, is_probe).await {
                 // The peer may have closed the stream, or have come back on another connection.
                 Err(error) if error.kind() != io::ErrorKind::InvalidData => {
                     drop(pool.idle.lock().remove(peer))
@@ -82,37 +78,28 @@ impl OtherPeer {
                 reply => return reply.map_err(|error| SourceError(error.to_string())),
             }
         }
-        let (protocol, stream) =
-            pool.opener.open(*peer, CONTENT_PROTOCOLS).await.map_err(|error| match error {
-                OpenError::Unsupported(_) => {
-                    SourceError("the peer runs an older release, which sends no content".to_owned())
-                }
-                error => SourceError(error.to_string()),
-            })?;
-        let reply = match Version::of(&protocol) {
-            // It runs, and may have any block.
-            Version::One if is_probe => {
-                Ok(BlockReply { answers: vec![Some(Bytes::new()); request.cids.len()], walked: Vec::new() })
+        let (_, stream) = pool.opener.open(*peer, CONTENT_PROTOCOLS).await.map_err(|error| match error {
+            OpenError::Unsupported(_) => {
+                SourceError("the peer runs Go IPFS Cluster, which sends no content".to_owned())
             }
-            version => self.exchange(version, BufReader::new(stream), request, is_probe).await,
-        };
+            error => SourceError(error.to_string()),
+        })?;
+        let reply = self.exchange(BufReader::new(stream), request, is_probe).await;
         reply.map_err(|error| SourceError(error.to_string()))
     }
 
     async fn exchange(
         &self,
-        version: Version,
+
         mut stream: Stream,
         request: &BlockRequest,
         is_probe: bool,
     ) -> io::Result<BlockReply> {
-        write_all(&mut stream, &frame::request(version, request, is_probe), STALL_LIMIT).await?;
+        write_all(&mut stream, &frame::request(request, is_probe), STALL_LIMIT).await?;
         let limit =
             if request.priority == Priority::Interactive { INTERACTIVE_LIMIT } else { BACKGROUND_LIMIT };
-        let reply = within(limit, frame::read_reply(version, &mut stream, request)).await?;
-        if version == Version::Two {
-            self.pool.idle.lock().entry(self.peer).or_default().push((stream, Instant::now()));
-        }
+        let reply = within(limit, frame::read_reply(&mut stream, request)).await?;
+        self.pool.idle.lock().entry(self.peer).or_default().push((stream, Instant::now()));
         Ok(reply)
     }
 }

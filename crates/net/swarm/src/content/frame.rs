@@ -1,17 +1,13 @@
 //! The bytes of a request for content, and of its reply.
 
 use super::STALL_LIMIT;
-use crate::{
-    host::CONTENT_PROTOCOL,
-    stream_io::{read_body, within},
-};
+use crate::stream_io::{read_body, within};
 use bytes::Bytes;
 use cluster_core::ports::content::{
     BlockReply, BlockRequest, ContentBlock, DagScope, HolderWalk, LongCid, MAX_BLOCK, MAX_CIDS, MAX_WALKED,
     Priority, Selector,
 };
 use futures_util::io::{AsyncRead, AsyncReadExt};
-use libp2p::StreamProtocol;
 use prost::Message;
 use std::io;
 
@@ -35,19 +31,6 @@ pub(super) const KEEPALIVE: u32 = u32::MAX - 2;
 
 /// A block must arrive in pieces of this size, each within the stall limit.
 const PIECE: usize = 64 << 10;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Version {
-    /// Up to 0.4.0: only CIDs, and one request on a stream.
-    One,
-    Two,
-}
-
-impl Version {
-    pub(super) fn of(protocol: &StreamProtocol) -> Self {
-        if *protocol == CONTENT_PROTOCOL { Self::Two } else { Self::One }
-    }
-}
 
 #[derive(Message)]
 struct WireRequest {
@@ -105,44 +88,37 @@ impl WireSelector {
     }
 }
 
-pub(super) fn request(
-    version: Version,
-    BlockRequest { cids, priority, walk }: &BlockRequest,
-    is_probe: bool,
-) -> Vec<u8> {
-    let mut body = cids.iter().take(MAX_CIDS).flat_map(LongCid::to_bytes).collect::<Vec<_>>();
-    if version == Version::Two {
-        let selectors =
-            walk.selectors.iter().filter(|one| one.path.len() <= MAX_PATH).map(WireSelector::of).collect();
-        let (priority, walk_bytes) = (*priority as u32, walk.bytes.min(MAX_BLOCK) as u32);
-        body = WireRequest { cids: body, priority, is_probe, selectors, walk_bytes }.encode_to_vec();
-    }
+pub(super) fn request(BlockRequest { cids, priority, walk }: &BlockRequest, is_probe: bool) -> Vec<u8> {
+    let wire = WireRequest {
+        cids: cids.iter().take(MAX_CIDS).flat_map(LongCid::to_bytes).collect(),
+        priority: *priority as u32,
+        is_probe,
+        selectors: walk
+            .selectors
+            .iter()
+            .filter(|one| one.path.len() <= MAX_PATH)
+            .map(WireSelector::of)
+            .collect(),
+        walk_bytes: walk.bytes.min(MAX_BLOCK) as u32,
+    };
+    let body = wire.encode_to_vec();
     [&(body.len() as u32).to_be_bytes()[..], &body].concat()
 }
 
 /// Also returns whether the request is a probe.
-pub(crate) async fn read_request(
-    version: Version,
-    stream: &mut (impl AsyncRead + Unpin),
-) -> io::Result<(BlockRequest, bool)> {
+pub(crate) async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(BlockRequest, bool)> {
     let length = read_number(stream).await? as usize;
     if length > MAX_REQUEST {
         return Err(invalid("the request is too long"));
     }
     let body = within(STALL_LIMIT, read_body(stream, length)).await?;
-    let wire = match version {
-        Version::One => WireRequest { cids: body, ..WireRequest::default() },
-        Version::Two => WireRequest::decode(&body[..]).map_err(|_| invalid("the request is not valid"))?,
-    };
-    let (mut rest, mut cids) = (wire.cids.as_slice(), Vec::new());
+    let wire = WireRequest::decode(&body[..]).map_err(|_| invalid("the request is not valid"))?;
+    let mut rest = wire.cids.as_slice();
+    let mut cids = Vec::new();
     while !rest.is_empty() && cids.len() < MAX_CIDS {
         cids.push(read_cid(&mut rest)?);
     }
-    let priority = match version {
-        // Such a peer asks for several blocks only when it pins.
-        Version::One if cids.len() > 1 => Priority::Repair,
-        _ => Priority::ALL.get(wire.priority as usize).copied().unwrap_or(Priority::Maintenance),
-    };
+    let priority = Priority::ALL.get(wire.priority as usize).copied().unwrap_or(Priority::Maintenance);
     let selectors =
         wire.selectors.into_iter().take(MAX_CIDS).map(WireSelector::read).collect::<Result<_, _>>()?;
     Ok((
@@ -152,27 +128,25 @@ pub(crate) async fn read_request(
 }
 
 /// Returns the bytes of a reply, in parts.
-pub(super) fn reply(version: Version, BlockReply { answers, walked }: BlockReply) -> Vec<Bytes> {
+pub(super) fn reply(BlockReply { answers, walked }: BlockReply) -> Vec<Bytes> {
     let number = |number: u32| Bytes::copy_from_slice(&number.to_be_bytes());
     let field = |bytes: Bytes| [number(bytes.len() as u32), bytes];
     let answer = |block: Option<Bytes>| block.map_or_else(|| [number(MISSING), Bytes::new()], field);
     let mut parts = Vec::from_iter(answers.into_iter().flat_map(answer).chain([number(END)]));
-    if version == Version::Two {
-        parts.extend(
-            walked.into_iter().flat_map(|block| [block.cid.to_bytes().into(), block.data]).flat_map(field),
-        );
-        parts.push(number(END));
-    }
+    parts.extend(
+        walked.into_iter().flat_map(|block| [block.cid.to_bytes().into(), block.data]).flat_map(field),
+    );
+    parts.push(number(END));
     parts
 }
 
 /// Reads the answers for at least one CID of `request`.
 pub(crate) async fn read_reply(
-    version: Version,
     stream: &mut (impl AsyncRead + Unpin),
     request: &BlockRequest,
 ) -> io::Result<BlockReply> {
-    let (mut reply, mut bytes) = (BlockReply::default(), 0);
+    let mut reply = BlockReply::default();
+    let mut bytes = 0;
     loop {
         let answer = match read_number(stream).await? {
             KEEPALIVE => continue,
@@ -192,8 +166,7 @@ pub(crate) async fn read_reply(
         reply.answers.push(answer);
     }
     let mut room = request.walk.bytes.min(MAX_BLOCK);
-    while version == Version::Two
-        && let length = read_number(stream).await?
+    while let length = read_number(stream).await?
         && length != END
     {
         if reply.walked.len() == MAX_WALKED {

@@ -1,10 +1,6 @@
 //! Sends other peers the blocks of content that they ask for.
 
-use super::{
-    IDLE_LIMIT, STALL_LIMIT,
-    frame::{self, Version},
-    scheduler::Scheduler,
-};
+use super::{IDLE_LIMIT, STALL_LIMIT, frame, scheduler::Scheduler};
 use crate::{
     BoxedStream, Counter, Trusted,
     stream_io::{within, write_all},
@@ -20,7 +16,6 @@ use cluster_core::{
 };
 use cluster_runtime::{BandwidthCap, RecentBytes};
 use futures_util::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
-use libp2p::StreamProtocol;
 use parking_lot::Mutex;
 use std::{
     collections::HashMap,
@@ -75,7 +70,6 @@ struct Served {
 
 struct Requester {
     peer: PeerId,
-    version: Version,
     stream: BufReader<BoxedStream>,
     sent: Arc<Mutex<RecentBytes>>,
 }
@@ -92,9 +86,9 @@ impl ContentServer {
     }
 
     /// Answers in a task of its own. The host limits each peer's streams, and so the number of tasks.
-    pub(crate) fn on_stream(self: &Arc<Self>, peer: PeerId, protocol: &StreamProtocol, stream: BoxedStream) {
-        let (server, version) = (self.clone(), Version::of(protocol));
-        let requester = Requester { peer, version, stream: BufReader::new(stream), sent: self.sent_to(peer) };
+    pub(crate) fn on_stream(self: &Arc<Self>, peer: PeerId, stream: BoxedStream) {
+        let server = self.clone();
+        let requester = Requester { peer, stream: BufReader::new(stream), sent: self.sent_to(peer) };
         tokio::spawn(async move {
             if let Some(Err(error)) = server.stop.run_until_cancelled(server.answer_all(requester)).await {
                 tracing::debug!(target: "swarm", %peer, %error, "cannot send content to a peer");
@@ -106,7 +100,7 @@ impl ContentServer {
         let Some(served) = self.served.get() else { return Ok(()) };
         while (served.readers.may_read)(&requester.peer) {
             self.answer(served, &mut requester).await?;
-            let idle = self.idle.try_acquire().ok().filter(|_| requester.version == Version::Two);
+            let idle = self.idle.try_acquire().ok();
             if idle.is_none() || within(2 * IDLE_LIMIT, requester.stream.fill_buf()).await?.is_empty() {
                 return within(STALL_LIMIT, requester.stream.close()).await;
             }
@@ -120,7 +114,7 @@ impl ContentServer {
         Served { blocks, readers, cap }: &Served,
         requester: &mut Requester,
     ) -> io::Result<()> {
-        let (request, is_probe) = frame::read_request(requester.version, &mut requester.stream).await?;
+        let (request, is_probe) = frame::read_request(&mut requester.stream).await?;
         let _slot = requester
             .wait_for(self.scheduler.admit(requester.peer, (!is_probe).then_some(request.priority)))
             .await?;
@@ -147,13 +141,10 @@ impl ContentServer {
         } else {
             request.priority
         };
-        if requester.version == Version::One && cap.applies_to(priority) {
-            // Without keepalives, the wait must be short.
-            reply.answers.truncate(1);
-        }
+
         let bytes = reply.bytes();
         requester.wait_for(cap.admit(priority, bytes)).await?;
-        requester.write(frame::reply(requester.version, reply)).await
+        requester.write(frame::reply(reply)).await
     }
 
     fn sent_to(&self, peer: PeerId) -> Arc<Mutex<RecentBytes>> {
@@ -179,15 +170,14 @@ impl Requester {
                     return Err(io::ErrorKind::ConnectionAborted.into());
                 },
             }
-            if self.version == Version::Two {
-                write_all(&mut self.stream, &frame::KEEPALIVE.to_be_bytes(), STALL_LIMIT).await?;
-            }
+            write_all(&mut self.stream, &frame::KEEPALIVE.to_be_bytes(), STALL_LIMIT).await?;
         }
     }
 
     /// Each write becomes a frame, so small parts are joined and large ones split.
     async fn write(&mut self, parts: Vec<Bytes>) -> io::Result<()> {
-        let (mut joined, mut size) = (Vec::new(), self.next_frame_size(0));
+        let mut joined = Vec::new();
+        let mut size = self.next_frame_size(0);
         for mut part in parts {
             while joined.len() + part.len() >= size {
                 let piece = part.split_to(size - joined.len());

@@ -1,4 +1,4 @@
-use super::{frame::Version, scheduler::Scheduler, *};
+use super::{scheduler::Scheduler, *};
 use crate::{BoxedStream, OpenError, OpenStreams, host::CONTENT_PROTOCOLS};
 use bytes::Bytes;
 use cluster_core::{
@@ -54,50 +54,44 @@ impl OpenStreams for Pipes {
     ) -> BoxFuture<'_, Result<(StreamProtocol, BoxedStream), OpenError>> {
         let (near, far) = tokio::io::duplex(4096);
         self.2.fetch_add(1, Relaxed);
-        self.0.on_stream(peer, &self.1, Box::pin(far.compat()));
+        self.0.on_stream(peer, Box::pin(far.compat()));
         Box::pin(async { Ok((self.1.clone(), Box::pin(near.compat()) as _)) })
     }
 }
 
-fn connect(protocol: usize, send_rate: usize) -> (Box<dyn ContentSource>, Arc<Pipes>) {
-    connect_withholding(protocol, send_rate, false)
+fn connect(send_rate: usize) -> (Box<dyn ContentSource>, Arc<Pipes>) {
+    connect_withholding(send_rate, false)
 }
 
-fn connect_withholding(
-    protocol: usize,
-    send_rate: usize,
-    withholds: bool,
-) -> (Box<dyn ContentSource>, Arc<Pipes>) {
+fn connect_withholding(send_rate: usize, withholds: bool) -> (Box<dyn ContentSource>, Arc<Pipes>) {
     let server = Arc::new(ContentServer::new(CancellationToken::new(), false));
     let readers = Readers { may_read: Arc::new(|_| true), withholds: Box::new(move |_, _| withholds) };
     server.serve(Arc::new(Holder), readers, send_rate as u64);
-    let pipes = Arc::new(Pipes(server, CONTENT_PROTOCOLS[protocol].clone(), 0.into()));
+    let pipes = Arc::new(Pipes(server, CONTENT_PROTOCOLS[0].clone(), 0.into()));
     (ContentClient::new(pipes.clone()).source(PeerId::random()), pipes)
 }
 
 #[tokio::test(start_paused = true)]
-async fn both_versions_send_blocks_and_the_second_reuses_a_stream_until_it_is_closed() {
-    for (protocol, streams) in [(0, 2), (1, 3)] {
-        let (source, pipes) = connect(protocol, 0);
-        for idle in [0, 1, 3] {
-            sleep(idle * IDLE_LIMIT).await;
-            let reply = source.request(&request(Priority::Repair)).await.unwrap();
-            assert!(reply.answers == Holder.fetch(&[]).await.unwrap());
-        }
-        assert_eq!(pipes.2.load(Relaxed), streams);
+async fn a_stream_is_reused_until_it_is_closed() {
+    let (source, pipes) = connect(0);
+    for idle in [0, 1, 3] {
+        sleep(idle * IDLE_LIMIT).await;
+        let reply = source.request(&request(Priority::Repair)).await.unwrap();
+        assert!(reply.answers == Holder.fetch(&[]).await.unwrap());
     }
+    assert_eq!(pipes.2.load(Relaxed), 2);
 }
 
 #[tokio::test]
 async fn a_withheld_block_looks_like_a_missing_one() {
-    for (source, _) in [0, 1].map(|protocol| connect_withholding(protocol, 0, true)) {
-        assert_eq!(source.request(&request(Priority::Repair)).await.unwrap().answers, [None, None]);
-    }
+    let (source, _) = connect_withholding(0, true);
+    assert_eq!(source.request(&request(Priority::Repair)).await.unwrap().answers, [None, None]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_capped_reply_outlasts_the_stall_limit_and_holds_up_no_person() {
-    let ((source, _), began) = (connect(0, BLOCK / 100), Instant::now());
+    let (source, _) = connect(BLOCK / 100);
+    let began = Instant::now();
     let seconds =
         async |priority| source.request(&request(priority)).await.map(|_| began.elapsed().as_secs());
     assert_eq!(tokio::join!(seconds(Priority::Repair), seconds(Priority::Interactive)), (Ok(100), Ok(0)));
@@ -105,7 +99,8 @@ async fn a_capped_reply_outlasts_the_stall_limit_and_holds_up_no_person() {
 
 #[tokio::test]
 async fn urgent_requests_leave_one_slot_to_the_others() {
-    let (scheduler, peer) = (Scheduler::default(), PeerId::random());
+    let scheduler = Scheduler::default();
+    let peer = PeerId::random();
     let all = |priority| {
         Vec::from_iter(std::iter::from_fn(|| {
             tokio::task::unconstrained(scheduler.admit(peer, Some(priority))).now_or_never()
@@ -121,10 +116,10 @@ async fn urgent_requests_leave_one_slot_to_the_others() {
 
 #[tokio::test]
 async fn messages_read_back_and_replies_are_bounded() {
-    let (two, request) = (Version::Two, request(Priority::AtRisk));
-    let read = frame::read_request(two, &mut &frame::request(two, &request, true)[..]).await;
+    let request = request(Priority::AtRisk);
+    let read = frame::read_request(&mut &frame::request(&request, true)[..]).await;
     assert_eq!(read.unwrap(), (request.clone(), true));
-    assert!(frame::read_request(two, &mut &[1, 0, 0, 0][..]).await.is_err());
+    assert!(frame::read_request(&mut &[1, 0, 0, 0][..]).await.is_err());
 
     let block = |bytes| Bytes::from(vec![7; bytes]);
     for (answers, walked, is_valid) in [
@@ -136,12 +131,7 @@ async fn messages_read_back_and_replies_are_bounded() {
     ] {
         let reply =
             BlockReply { answers, walked: vec![ContentBlock { cid: request.cids[1], data: block(walked) }] };
-        let read =
-            frame::read_reply(two, &mut &frame::reply(two, reply.clone()).concat()[..], &request).await;
+        let read = frame::read_reply(&mut &frame::reply(reply.clone()).concat()[..], &request).await;
         assert!(read.ok() == is_valid.then_some(reply));
     }
-    let of_0_4_0 = b"\xff\xff\xff\xff\0\0\0\x02\x07\x07\xff\xff\xff\xfe";
-    let reply = frame::read_reply(Version::One, &mut &of_0_4_0[..], &request).await.unwrap();
-    assert_eq!(reply.answers, [None, Some(block(2))]);
-    assert_eq!(frame::reply(Version::One, reply).concat(), of_0_4_0);
 }

@@ -101,7 +101,9 @@ impl AddressBook {
         self.clock += 1;
         let now = self.clock;
         let Some(entry) = self.peers.get_mut(peer) else { return };
-        (entry.connected, entry.is_rust_peer, entry.seen) = (false, None, now);
+        entry.connected = false;
+        entry.is_rust_peer = None;
+        entry.seen = now;
         if !entry.has_addresses() {
             self.peers.remove(peer);
         }
@@ -133,8 +135,11 @@ impl AddressBook {
             if entry.connected {
                 // Keep the entry until the peer disconnects, but drop all addresses, so that the peer is not dialled
                 // again.
-                (entry.given, entry.advertised, entry.reached) = (Vec::new(), Vec::new(), None);
-                (entry.configured, entry.rank) = (false, LAST_RANK);
+                entry.given = Vec::new();
+                entry.advertised = Vec::new();
+                entry.reached = None;
+                entry.configured = false;
+                entry.rank = LAST_RANK;
             } else {
                 self.peers.remove(peer);
             }
@@ -267,7 +272,8 @@ mod tests {
 
     #[test]
     fn a_peer_with_dns_addresses_is_reported_by_those_alone() {
-        let (mut book, peer) = (AddressBook::default(), PeerId::random());
+        let mut book = AddressBook::default();
+        let peer = PeerId::random();
         book.add_addresses(peer, &[address("/ip4/1.2.3.4/tcp/1")], 5, false);
         assert_eq!(book.addresses_of(&peer), [address("/ip4/1.2.3.4/tcp/1").with(Protocol::P2p(peer))]);
         book.set_advertised(peer, &[address("/dns4/a.example/tcp/1"), address("/ip4/1.2.3.5/tcp/1")]);
@@ -277,7 +283,8 @@ mod tests {
 
     #[test]
     fn the_address_that_worked_is_kept_beside_the_advertised_ones() {
-        let (mut book, peer) = (AddressBook::default(), PeerId::random());
+        let mut book = AddressBook::default();
+        let peer = PeerId::random();
         book.connected(peer, Some(&address("/ip4/1.2.3.4/tcp/1").with(Protocol::P2p(peer))));
         book.set_advertised(peer, &[address("/ip4/10.0.0.1/tcp/1")]);
         book.disconnected(&peer);
@@ -295,7 +302,9 @@ mod tests {
     #[test]
     fn a_full_book_keeps_configured_protected_and_connected_peers() {
         let mut book = AddressBook::default();
-        let (configured, protected, connected) = (PeerId::random(), PeerId::random(), PeerId::random());
+        let configured = PeerId::random();
+        let protected = PeerId::random();
+        let connected = PeerId::random();
         book.add_addresses(configured, &[address("/ip4/1.1.1.1/tcp/1")], 0, true);
         book.protect(vec![protected]);
         book.add_addresses(protected, &[address("/ip4/1.1.1.1/tcp/2")], LAST_RANK, false);
@@ -313,7 +322,8 @@ mod tests {
 
     #[test]
     fn addresses_with_spaces_or_line_breaks_are_not_taken() {
-        let (mut book, peer) = (AddressBook::default(), PeerId::random());
+        let mut book = AddressBook::default();
+        let peer = PeerId::random();
         let forged = format!("a\n/ip4/6.6.6.6/tcp/1/p2p/{}", PeerId::random());
         for name in [forged.as_str(), "a/tcp/1", "a b", "a\u{7f}"] {
             let bad = [Multiaddr::empty().with(Protocol::Dns4(name.into())).with(Protocol::Tcp(1))];
@@ -325,7 +335,8 @@ mod tests {
 
     #[test]
     fn addresses_of_one_peer_are_bounded() {
-        let (mut book, peer) = (AddressBook::default(), PeerId::random());
+        let mut book = AddressBook::default();
+        let peer = PeerId::random();
         for port in 1..200 {
             book.add_addresses(peer, &[address(&format!("/ip4/1.1.1.1/tcp/{port}"))], 0, false);
         }
@@ -339,7 +350,9 @@ mod tests {
     #[test]
     fn ranks_fall_with_failures_except_of_configured_peers() {
         let mut book = AddressBook::default();
-        let (a, b, c) = (PeerId::random(), PeerId::random(), PeerId::random());
+        let a = PeerId::random();
+        let b = PeerId::random();
+        let c = PeerId::random();
         book.add_addresses(a, &[address("/ip4/1.1.1.1/tcp/1")], 0, true);
         book.add_addresses(b, &[address("/ip4/1.1.1.1/tcp/2")], 1, false);
         book.add_addresses(c, &[address("/ip4/1.1.1.1/tcp/3")], 2, false);
@@ -352,8 +365,9 @@ mod tests {
 
     #[test]
     fn the_addresses_of_a_peer_that_was_found_and_dialled_are_new() {
-        let (mut book, peer, found) =
-            (AddressBook::default(), PeerId::random(), address("/ip4/1.2.3.4/tcp/1"));
+        let mut book = AddressBook::default();
+        let peer = PeerId::random();
+        let found = address("/ip4/1.2.3.4/tcp/1");
         book.connected(peer, Some(&found));
         assert_eq!([(); 2].map(|()| book.set_advertised(peer, std::slice::from_ref(&found))), [true, false]);
     }

@@ -88,8 +88,10 @@ mod tests {
 
     #[test]
     fn a_domain_is_queried_until_all_its_peers_are_connected() {
-        let (a, b) = (PeerId::random(), PeerId::random());
-        let (ours, other) = (address("/dnsaddr/ours.example"), address("/dnsaddr/other.example"));
+        let a = PeerId::random();
+        let b = PeerId::random();
+        let ours = address("/dnsaddr/ours.example");
+        let other = address("/dnsaddr/other.example");
         let mut domains = Domains::default();
         assert!(domains.add(&ours, true) && domains.add(&other, false) && !domains.add(&other, false));
         assert_eq!(domains.to_query(false, |_| false), [ours.clone(), other.clone()]);

@@ -282,7 +282,8 @@ impl Worker {
     }
 
     fn on_request(&mut self, request: Open) {
-        let (peer, address) = (request.peer, request.address.clone());
+        let peer = request.peer;
+        let address = request.address.clone();
         if self.swarm.is_connected(&peer) {
             self.swarm.behaviour_mut().streams.open(peer, request.protocols, request.reply);
             return;

@@ -27,7 +27,7 @@ pub(super) enum LinkError {
     /// The address belongs to a peer with another ID.
     #[error("another peer is there")]
     OtherPeer,
-    /// The connection was established, but the handshake failed. A peer of 0.5.0 with a different secret just hangs up.
+    /// The connection was established, but the handshake failed. A Go peer with a different secret just hangs up.
     #[error("the handshake failed ({0}); one possible cause is a different cluster.secret")]
     HandshakeFailed(String),
     /// The connection was established, but the handshake timed out.

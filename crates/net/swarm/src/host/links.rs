@@ -87,7 +87,8 @@ impl Connection {
     fn on_tick(&mut self, sample: Sample) {
         let is_heard = sample.received > self.sample.received;
         self.quiet_ticks = if is_heard { 0 } else { self.quiet_ticks + 1 };
-        (self.sample, self.age_ticks) = (sample, self.age_ticks + 1);
+        self.sample = sample;
+        self.age_ticks += 1;
     }
 }
 
@@ -115,7 +116,8 @@ impl Links {
                 self.new_circuits.iter().find(|(to, path)| *to == peer && path.relay() == Some(relay));
             circuit.map_or(Path::Limited(relay), |(_, path)| *path)
         });
-        let (connections, sample) = (self.connections.entry(peer).or_default(), Sample::default());
+        let connections = self.connections.entry(peer).or_default();
+        let sample = Sample::default();
         connections
             .insert(0, Connection { id, path, round_trip: None, sample, quiet_ticks: 0, age_ticks: 0 });
         connections.sort_by_key(Connection::rank);
@@ -169,7 +171,9 @@ impl Links {
                 let count = self.stalls.get(peer).map_or(1, |stalls| stalls.count + 1);
                 self.stalls.insert(*peer, Stalls { count, last: Instant::now() });
             }
-            let (best_rank, best_age, mut count) = (best.rank(), best.age_ticks, 0);
+            let best_rank = best.rank();
+            let best_age = best.age_ticks;
+            let mut count = 0;
             let is_obsolete = |other: &mut Connection| {
                 count += 1;
                 let is_surplus = other.rank() > best_rank || count > MAX_KEPT;

@@ -66,7 +66,8 @@ pub(super) async fn run(shared: Arc<Shared>, commands: mpsc::Sender<Command>, st
                 discovery.join();
                 discovery.answer();
                 // There may be new interfaces to query, so reset the back-off.
-                (pause, next_query) = (FIRST_DELAY, Instant::now());
+                pause = FIRST_DELAY;
+                next_query = Instant::now();
             }
             () = sleep_until(next_query) => {
                 discovery.send(message::query());

@@ -26,7 +26,8 @@ type Resolving = dns::tokio::Transport<SharedTcp>;
 impl Default for NamedTcp {
     fn default() -> Self {
         let tcp = SharedTcp::default();
-        let (config, options) = (dns::ResolverConfig::default(), dns::ResolverOpts::default());
+        let config = dns::ResolverConfig::default();
+        let options = dns::ResolverOpts::default();
         Self { plain: Resolving::custom(tcp.clone(), config, options), tcp }
     }
 }

@@ -70,7 +70,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("peerstore");
         assert_eq!(read(&path).unwrap(), "");
-        let (a, b, own) = (PeerId::random(), PeerId::random(), PeerId::random());
+        let a = PeerId::random();
+        let b = PeerId::random();
+        let own = PeerId::random();
         let mut book = AddressBook::default();
         book.add_addresses(
             a,

@@ -49,20 +49,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> PrivateStream<S> {
     /// When the connection breaks.
     pub(super) async fn open(mut socket: S, secrets: &[ClusterSecret]) -> io::Result<(Self, &ClusterSecret)> {
         let own: [u8; NONCE_SIZE] = rand::random();
-        let (mut other, mut first) =
-            ([0; NONCE_SIZE], vec![0; if secrets.len() > 1 { HEADER.len() } else { 0 }]);
+        let mut other = [0; NONCE_SIZE];
+        let mut first = vec![0; if secrets.len() > 1 { HEADER.len() } else { 0 }];
         socket.write_all(&own).await?;
         socket.flush().await?;
         socket.read_exact(&mut other).await?;
         socket.read_exact(&mut first).await?;
         let decrypt = |secret: &ClusterSecret| {
-            let (mut reading, mut plain) = (XSalsa20::new(secret.expose(), &other), first.clone());
+            let mut reading = XSalsa20::new(secret.expose(), &other);
+            let mut plain = first.clone();
             reading.apply(&mut plain);
             (reading, plain)
         };
         let fitting = secrets.iter().find(|secret| decrypt(secret).1 == HEADER);
         let secret = fitting.or(secrets.first()).ok_or(io::ErrorKind::InvalidInput)?;
-        let ((reading, ahead), writing) = (decrypt(secret), XSalsa20::new(secret.expose(), &own));
+        let (reading, ahead) = decrypt(secret);
+        let writing = XSalsa20::new(secret.expose(), &own);
         let unread = 0..ahead.len();
         Ok((
             Self {

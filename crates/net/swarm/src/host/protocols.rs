@@ -19,11 +19,10 @@ pub const RAFT_LOG_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft
 pub const RAFT_SNAPSHOT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/raft/snapshot/1.0.0");
 
 /// The protocol for blocks of content.
-pub(crate) const CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/2.0.0");
-const OLD_CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/1.0.0");
+const CONTENT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/content/2.0.0");
 
 /// Its versions, the newest first.
-pub(crate) const CONTENT_PROTOCOLS: &[StreamProtocol] = &[CONTENT_PROTOCOL, OLD_CONTENT_PROTOCOL];
+pub(crate) const CONTENT_PROTOCOLS: &[StreamProtocol] = &[CONTENT_PROTOCOL];
 
 /// The protocol that shows that a connection still works.
 pub(super) const HEARTBEAT_PROTOCOL: StreamProtocol = StreamProtocol::new("/cluster/heartbeat/1.0.0");
@@ -41,7 +40,6 @@ pub(crate) const STREAM_PROTOCOLS_WITH_RAFT: &[StreamProtocol] = &[
     RAFT_LOG_PROTOCOL,
     RAFT_SNAPSHOT_PROTOCOL,
     CONTENT_PROTOCOL,
-    OLD_CONTENT_PROTOCOL,
     OWN_RPC_PROTOCOL,
     HEARTBEAT_PROTOCOL,
     RPC_PROTOCOL,

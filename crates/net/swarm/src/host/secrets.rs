@@ -59,7 +59,8 @@ impl Secrets {
 
     /// Notes the secret of a socket for as long as the result lives.
     pub(super) fn register(&self, remote: &Multiaddr, secret: &ClusterSecret) -> Arc<Fingerprint> {
-        let (mut open, secret) = (self.open.lock(), Arc::new(secret.fingerprint()));
+        let mut open = self.open.lock();
+        let secret = Arc::new(secret.fingerprint());
         open.retain(|(_, secret)| secret.strong_count() > 0);
         open.push((remote.clone(), Arc::downgrade(&secret)));
         secret

@@ -12,7 +12,8 @@ pub(super) struct SocketCounters(Mutex<Vec<(Multiaddr, Weak<ByteCounter>)>>);
 
 impl SocketCounters {
     pub(super) fn count<S>(&self, socket: S, remote: &Multiaddr) -> Counted<S> {
-        let (mut open, counter) = (self.0.lock(), Arc::default());
+        let mut open = self.0.lock();
+        let counter = Arc::default();
         open.retain(|(_, counter)| counter.strong_count() > 0);
         open.push((remote.clone(), Arc::downgrade(&counter)));
         Counted::new(socket, counter, ())

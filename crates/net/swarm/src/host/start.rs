@@ -73,7 +73,8 @@ impl Host {
                 finished: finished.clone(),
             };
             let (circuits, listener) = CircuitTransport::new(host.clone());
-            let (secrets, counters) = (shared.secrets.clone(), shared.counters.clone());
+            let secrets = shared.secrets.clone();
+            let counters = shared.counters.clone();
             let transport =
                 transport::build(circuits, &config.keypair, secrets, config.dial_timeout, counters)?;
             let inbound = Arc::new(Inbound {

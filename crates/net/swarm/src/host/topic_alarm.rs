@@ -73,7 +73,9 @@ mod tests {
     #[test]
     fn a_peer_is_checked_once_after_the_limit_and_warned_of_once() {
         let mut alarm = TopicAlarm::new(Arc::default());
-        let (start, [a, b]) = (Instant::now(), [PeerId::random(), PeerId::random()]);
+        let start = Instant::now();
+        let a = PeerId::random();
+        let b = PeerId::random();
         alarm.on_metrics(a, start);
         alarm.on_metrics(b, start + Duration::from_secs(1));
         alarm.on_metrics(a, start + Duration::from_secs(9));

@@ -64,7 +64,8 @@ where
 {
     let security = noise::Config::new(keypair)
         .map_err(|error| SwarmError::Setup { part: "encryption", cause: error.to_string() })?;
-    let (admission, below_noise) = (secrets.clone(), counters.clone());
+    let admission = secrets.clone();
+    let below_noise = counters.clone();
     let base = circuits.or_transport(direct()).map_err(LinkError::unreachable);
 
     let secured = TransportTimeout::new(base, dial_timeout)

@@ -196,7 +196,11 @@ fn is_signed(message: &Published) -> bool {
 #[test]
 fn recorded_frames_are_signed_and_have_message_ids_like_ours() {
     let topic = heads_topic("wirecheck");
-    let (mut published, mut offered, mut wanted, mut grafted, mut pruned) = (0, 0, 0, 0, 0);
+    let mut published = 0;
+    let mut offered = 0;
+    let mut wanted = 0;
+    let mut grafted = 0;
+    let mut pruned = 0;
     for vector in vectors(include_str!("../../../../../tests/fixtures/vectors/gossipsub-rpc.json")) {
         let frame = bytes(&vector["hex"]);
         assert!(frame.len() <= MAX_FRAME);

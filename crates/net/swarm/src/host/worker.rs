@@ -163,7 +163,8 @@ impl Worker {
         self.dial_all_known();
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (stop, shared) = (self.host.stop.clone(), self.shared.clone());
+        let stop = self.host.stop.clone();
+        let shared = self.shared.clone();
         loop {
             tokio::select! {
                 () = stop.cancelled() => break,

@@ -38,7 +38,8 @@ mod tests {
 
     #[test]
     fn pauses_grow_to_a_limit_and_end_at_once() {
-        let (mut backoff, now) = (BackoffState::default(), Instant::now());
+        let mut backoff = BackoffState::default();
+        let now = Instant::now();
         assert!(!backoff.holds(now));
         for expected in [50, 100, 200, 400, 800, 1600, 2000, 2000] {
             backoff.grow(now);

@@ -76,7 +76,8 @@ impl RaftClient {
         let queue = self.lane(peer, lane);
         let queued = queue.push(request, Instant::now())?;
         if queued.start {
-            let (opener, stop) = (self.opener.clone(), self.stop.clone());
+            let opener = self.opener.clone();
+            let stop = self.stop.clone();
             tokio::spawn(client_stream::run(opener, peer, lane, queue.clone(), stop));
         }
         Ok(Waiting { number: queued.number, answer: queued.answer, lane: queue })

@@ -30,7 +30,8 @@ pub(crate) fn frames(bytes: &[u8]) {
 /// Parses frames and checks that they re-encode to the same bytes. Returns the frame count.
 fn read(bytes: &[u8]) -> usize {
     let mut reader = FrameReader::new(Cursor::new(bytes));
-    let (mut again, mut count) = (Vec::new(), 0);
+    let mut again = Vec::new();
+    let mut count = 0;
     let reading = async {
         while let Ok(Some(header)) = reader.header().await {
             assert!(header.length <= MAX_RAFT_MESSAGE);
@@ -45,7 +46,8 @@ fn read(bytes: &[u8]) -> usize {
 }
 
 async fn requests(bytes: &[u8], frames: usize) {
-    let (stream, drops) = (FuzzedStream::new(bytes), RaftDrops::default());
+    let stream = FuzzedStream::new(bytes);
+    let drops = RaftDrops::default();
     let written = stream.written.clone();
     let _ = server_stream::serve(&Echo, PeerId::random(), RaftLane::Log, Box::pin(stream), &drops).await;
     let written = written.lock();

@@ -119,7 +119,8 @@ impl Lane {
         let mut queue = self.queue.lock();
         while frames.len() < WRITE_SIZE && queue.in_flight.len() < MAX_IN_FLIGHT {
             let Some(first) = queue.waiting.first_entry() else { return };
-            let (number, bytes) = (*first.key(), first.get().request.len());
+            let number = *first.key();
+            let bytes = first.get().request.len();
             if queue.in_flight_bytes + bytes > self.max_in_flight_bytes {
                 return;
             }
@@ -161,8 +162,11 @@ impl Lane {
         if !std::mem::take(&mut queue.answered) {
             queue.backoff.grow(now);
         }
-        let (waiting, in_flight) = (std::mem::take(&mut queue.waiting), std::mem::take(&mut queue.in_flight));
-        (queue.waiting_bytes, queue.in_flight_bytes, queue.running) = (0, 0, false);
+        let waiting = std::mem::take(&mut queue.waiting);
+        let in_flight = std::mem::take(&mut queue.in_flight);
+        queue.waiting_bytes = 0;
+        queue.in_flight_bytes = 0;
+        queue.running = false;
         queue.last_failure.clone_from(&cause);
         drop(queue);
         for lost in in_flight.into_values() {

@@ -185,7 +185,9 @@ async fn a_live_go_peer_and_this_crate_understand_each_other() {
     let [port] = free_ports().unwrap();
     let listen: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}").parse().unwrap();
     let address = format!("{listen}/p2p/{own}").parse().unwrap();
-    let (by_go, logged, by_us) = (cid("pinned by Go"), cid("logged by Go for us"), cid("pinned by us"));
+    let by_go = cid("pinned by Go");
+    let logged = cid("logged by Go for us");
+    let by_us = cid("pinned by us");
     let pins = [(by_go, "by go"), (logged, "logged"), (by_us, "by us")];
     let local = local_peer(own, go_id, &address, &pins);
     let mut ours = LivePeer::start(keypair, secret, listen, local).await;

@@ -66,7 +66,8 @@ impl LivePeer {
         listen: Multiaddr,
         local: FakePeer,
     ) -> Self {
-        let (tasks, tape) = (Tasks::new(), Tape::default());
+        let tasks = Tasks::new();
+        let tape = Tape::default();
         let own = keypair.public().to_peer_id();
         let opener = Arc::new(TapedOpener { tape: tape.clone(), host: OnceLock::new() });
         let blocks = Arc::<Store>::default();

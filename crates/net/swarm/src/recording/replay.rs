@@ -30,7 +30,8 @@ fn served(direction: &str) -> BTreeMap<BlockId, Vec<u8>> {
 fn every_head_that_was_announced_was_served_and_reads_as_a_block_of_pins() {
     let gossip = file(include_str!("../../../../../tests/fixtures/vectors/live-gossip.json"));
     let heads = vectors(&gossip).filter(|vector| vector["topic"] != "monitor.metrics");
-    let (mut announced, mut linked) = (Vec::new(), 0);
+    let mut announced = Vec::new();
+    let mut linked = 0;
     for vector in heads {
         let payload = bytes(vector);
         let broadcast = Broadcast::decode(&payload).unwrap();

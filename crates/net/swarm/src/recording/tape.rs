@@ -35,7 +35,8 @@ impl Tape {
     /// Starts the record of a stream and returns its number.
     pub(super) fn begin(&self, protocol: &StreamProtocol, by_us: bool) -> usize {
         let mut reel = self.0.lock();
-        let (sent, received) = (Vec::new(), Vec::new());
+        let sent = Vec::new();
+        let received = Vec::new();
         reel.streams.push(StreamRecord { protocol: protocol.clone(), by_us, sent, received });
         reel.streams.len() - 1
     }

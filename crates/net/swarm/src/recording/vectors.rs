@@ -16,7 +16,8 @@ const OF_ONE_KIND: usize = 2;
 /// Writes the traffic between the peers `ours` and `go` to three files in `folder`. Repeated calls and messages are
 /// left out.
 pub(super) fn write(folder: &Path, tape: &Tape, ours: PeerId, go: PeerId) {
-    let (streams, messages) = (tape.streams(), tape.gossip());
+    let streams = tape.streams();
+    let messages = tape.gossip();
     let files = [
         ("live-rpc-frames.json", "Calls between a Go peer and this suite, both directions.", calls(&streams)),
         ("live-gossip.json", "Metrics and heads of a Go peer and of this suite.", gossip(&messages, go)),

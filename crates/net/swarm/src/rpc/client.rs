@@ -33,7 +33,9 @@ impl RpcClient {
 
 impl Rpc for RpcClient {
     fn peer(&self, peer: PeerId) -> Arc<dyn PeerCalls> {
-        let (opener, batches, spares) = (self.opener.clone(), self.batches.clone(), self.spares.clone());
+        let opener = self.opener.clone();
+        let batches = self.batches.clone();
+        let spares = self.spares.clone();
         Arc::new(RemotePeer { opener, peer, is_local: peer == self.local, batches, spares })
     }
 }

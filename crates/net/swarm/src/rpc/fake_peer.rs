@@ -11,7 +11,6 @@ use cluster_core::{
         ipfs_connector::{IpfsId, IpfsPin, IpfsPinStatus, RepoStat},
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;
@@ -243,10 +242,6 @@ impl PeerCalls for FakePeer {
 
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
         self.answer("holdings".to_owned(), &holdings())
-    }
-
-    fn exchange_facts(&self, _: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
-        self.answer("exchange_facts".to_owned(), &facts)
     }
 
     fn confirm(&self, keys: Vec<PinKey>) -> BoxFuture<'_, Result<Confirmation, CallError>> {

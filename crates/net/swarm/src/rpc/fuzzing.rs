@@ -23,7 +23,6 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use cluster_net_common::fuzzing::stream::{FuzzedStream, run};
 use futures_util::{StreamExt, future::ready, stream};
@@ -215,10 +214,6 @@ impl PeerCalls for Fails {
     }
 
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
-        Self::one()
-    }
-
-    fn exchange_facts(&self, _: PeerId, _: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
         Self::one()
     }
 

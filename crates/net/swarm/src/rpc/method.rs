@@ -57,7 +57,6 @@ methods! {
     ClusterBandwidthByProtocol = "Cluster" "BandwidthByProtocol" Unary,
     ClusterBlockAllocate = "Cluster" "BlockAllocate" Unary,
     ClusterConnectGraph = "Cluster" "ConnectGraph" Unary,
-    ClusterExchangeFacts = "Cluster" "ExchangeFacts" Unary,
     ClusterHoldings = "Cluster" "Holdings" Unary,
     ClusterId = "Cluster" "ID" Unary,
     ClusterIdStream = "Cluster" "IDStream" Streaming,
@@ -128,7 +127,6 @@ impl Method {
             // ignored. Followers have surplus copies too, and must be able to ask for confirmations. Which
             // questions need trust is decided where they are answered.
             Self::ClusterAsk
-            | Self::ClusterExchangeFacts
             | Self::ClusterId
             | Self::ClusterIdStream
             | Self::ClusterPeerAdd
@@ -204,7 +202,6 @@ impl Method {
             Self::CrdtExchangeHeads
                 | Self::CrdtReconcile
                 | Self::ClusterAsk
-                | Self::ClusterExchangeFacts
                 | Self::ClusterHoldings
                 | Self::TrackerConfirm
                 | Self::TrackerStatusAllAfter
@@ -220,7 +217,6 @@ impl Method {
         matches!(
             self,
             Self::ClusterAsk
-                | Self::ClusterExchangeFacts
                 | Self::ClusterHoldings
                 | Self::ClusterIdStream
                 | Self::ClusterPeers
@@ -269,9 +265,7 @@ impl Method {
     pub(super) fn argument_limits(self) -> Limits {
         match self {
             Self::ConsensusLogPin | Self::ConsensusLogUnpin => Limits::PIN,
-            Self::ClusterAsk | Self::ClusterExchangeFacts | Self::CrdtExchangeHeads | Self::UploadBatch => {
-                Limits::VALUE
-            }
+            Self::ClusterAsk | Self::CrdtExchangeHeads | Self::UploadBatch => Limits::VALUE,
             Self::IpfsBlockStream | Self::UploadSession => Limits::BLOCK,
             Self::CrdtReconcile | Self::TrackerConfirm | Self::TrackerStatusOf => Limits::CIDS,
             _ => Limits::SMALL_ARGUMENT,

@@ -13,7 +13,7 @@ use super::{
     decoder::{DecodeError, List, Raw, decode},
     encoder::Encoder,
 };
-use cluster_core::{PeerId, PinKey, tables::Rows};
+use cluster_core::{PeerId, PinKey};
 
 /// A type that can be encoded as an RPC argument or reply.
 pub(super) trait Wire: Sized {
@@ -44,16 +44,6 @@ impl Wire for Vec<u8> {
 
     fn read(value: &[u8]) -> Result<Self, DecodeError> {
         Ok(decode::<Raw<'_>>(value)?.bytes().to_vec())
-    }
-}
-
-impl Wire for Rows {
-    fn write(&self, to: &mut Encoder) {
-        to.raw(&self.encode());
-    }
-
-    fn read(value: &[u8]) -> Result<Self, DecodeError> {
-        Self::decode(decode::<Raw<'_>>(value)?.bytes()).ok_or(DecodeError::Missing { what: "facts" })
     }
 }
 

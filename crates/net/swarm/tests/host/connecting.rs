@@ -26,7 +26,8 @@ const UNKNOWN: &[StreamProtocol] = &[StreamProtocol::new("/unknown/1")];
 
 #[tokio::test]
 async fn two_hosts_meet_and_open_streams_both_ways() {
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
     assert_eq!(a.swarm.is_rust_peer(&b.id()), None);
     a.meet(&b).await;
     assert_eq!(a.swarm.is_rust_peer(&b.id()), Some(true));
@@ -52,17 +53,16 @@ async fn a_stream_to_a_known_peer_dials_it() {
 
 #[tokio::test]
 async fn dialling_works_while_another_program_holds_the_port_at_another_address() {
-    let (a, b) = (
-        Host::start(SwarmConfig { listen: vec![reserved_address()], ..config() }).await,
-        Host::start(config()).await,
-    );
+    let a = Host::start(SwarmConfig { listen: vec![reserved_address()], ..config() }).await;
+    let b = Host::start(config()).await;
     let _foreign = std::net::TcpListener::bind((Ipv4Addr::new(127, 0, 0, 2), a.port())).unwrap();
     a.meet(&b).await;
 }
 
 #[tokio::test]
 async fn host_names_in_addresses_are_resolved() {
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
     let name: Multiaddr = format!("/dns4/localhost/tcp/{}", b.port()).parse().unwrap();
     a.swarm.connect(b.id(), vec![name.clone()]).await.unwrap();
     a.identified(b.id()).await;
@@ -74,7 +74,8 @@ async fn host_names_in_addresses_are_resolved() {
 async fn web_sockets_carry_streams() {
     let mut listening = config();
     listening.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().unwrap()];
-    let (a, b) = (Host::start(config()).await, Host::start(listening).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(listening).await;
     assert!(b.address().to_string().ends_with("/ws"));
     a.meet(&b).await;
     let (_, stream) = a.swarm.open(b.id(), &RPC[1..]).await.unwrap();
@@ -85,17 +86,19 @@ async fn web_sockets_carry_streams() {
 async fn without_a_secret_the_network_is_open() {
     let mut open = config();
     open.keyring = None;
-    let (a, b) = (Host::start(open.clone()).await, {
+    let a = Host::start(open.clone()).await;
+    let b = {
         open.keypair = libp2p::identity::Keypair::generate_ed25519();
         Host::start(open).await
-    });
+    };
     a.meet(&b).await;
 }
 
 #[tokio::test]
 async fn both_may_dial_at_the_same_moment() {
     for _ in 0..10 {
-        let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+        let a = Host::start(config()).await;
+        let b = Host::start(config()).await;
         let (there, back) = tokio::join!(
             a.swarm.connect(b.id(), vec![b.address()]),
             b.swarm.connect(a.id(), vec![a.address()])
@@ -129,7 +132,8 @@ async fn two_peers_on_one_port_of_a_machine_cause_no_warning() {
 /// address.
 async fn host_whose_peer_stopped() -> (Host, SwarmConfig) {
     let settings = SwarmConfig { listen: vec![reserved_address()], ..config() };
-    let (a, b) = (Host::start(config()).await, Host::start(settings.clone()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(settings.clone()).await;
     a.meet(&b).await;
     b.swarm.stop().await;
     a.disconnected(b.id()).await;
@@ -157,7 +161,8 @@ async fn a_lost_peer_is_dialled_again() {
 #[tokio::test]
 async fn a_connection_that_opened_while_a_go_peer_was_starting_is_replaced() {
     const GO_PROTOCOLS: &[StreamProtocol] = &[RPC_PROTOCOL];
-    let (ours, go) = (Host::start(config()).await, Host::start(config()).await);
+    let ours = Host::start(config()).await;
+    let go = Host::start(config()).await;
     *go.protocols.lock() = &[];
     ours.swarm.connect(go.id(), vec![go.address()]).await.unwrap();
     eventually("identified", || ours.swarm.is_rust_peer(&go.id()) == Some(false)).await;
@@ -186,7 +191,8 @@ async fn failures_say_what_happened() {
 
 #[tokio::test]
 async fn a_forgotten_peer_stays_out_until_it_is_allowed() {
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
     a.meet(&b).await;
     a.swarm.forget(b.id());
     a.disconnected(b.id()).await;
@@ -212,7 +218,8 @@ async fn what_is_announced_is_what_others_learn() {
     let mut settings = config();
     settings.announce = vec![shown.clone(), hidden];
     settings.no_announce = vec!["/ip4/127.16.0.0/ipcidr/12".parse().unwrap()];
-    let (a, b) = (Host::start(settings).await, Host::start(config()).await);
+    let a = Host::start(settings).await;
+    let b = Host::start(config()).await;
     let advertised = [shown.with(Protocol::P2p(a.id()))];
     assert_eq!(a.swarm.local_addresses(), advertised);
     // `a` dials, so `b` knows only the addresses that `a` advertises.
@@ -256,7 +263,8 @@ impl cluster_net::InboundStreams for Nobody {
 async fn without_memory_to_spare_no_connection_is_taken_but_some_are_made() {
     let mut settings = config();
     settings.resource_limits = Some(ResourceLimits { memory_bytes: 1, ..ResourceLimits::default() });
-    let (a, b) = (Host::start(config()).await, Host::start(settings).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(settings).await;
     a.swarm.connect(b.id(), vec![b.address()]).await.unwrap_err();
     let counters = b.swarm.counters();
     eventually("it is logged once", || counters.refusal_warnings.get() == 1).await;
@@ -271,13 +279,15 @@ async fn memory_of_the_store_does_not_count_against_the_limit() {
     let mut settings = config();
     let store_bytes = 1 << 40;
     settings.resource_limits = Some(ResourceLimits { memory_bytes: 1, store_bytes, file_descriptors: 0 });
-    let (a, b) = (Host::start(config()).await, Host::start(settings).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(settings).await;
     a.meet(&b).await;
 }
 
 #[tokio::test]
 async fn stopping_ends_connections_and_requests() {
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
     a.meet(&b).await;
     a.swarm.stop().await;
     b.disconnected(a.id()).await;
@@ -287,7 +297,9 @@ async fn stopping_ends_connections_and_requests() {
 
 #[tokio::test]
 async fn the_table_of_the_local_network_finds_a_third_peer() {
-    let (a, b, c) = (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
+    let c = Host::start(config()).await;
     b.meet(&a).await;
     c.meet(&a).await;
     b.swarm.connect(c.id(), Vec::new()).await.unwrap();
@@ -320,8 +332,9 @@ async fn probes_that_hang_up_cause_no_warning() {
 
 #[tokio::test]
 async fn a_bad_address_fails_only_its_own_dial() {
-    let (a, b, other) =
-        (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
+    let other = Host::start(config()).await;
     // The right address answers only after the wrong peer has finished its handshake.
     let slow = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = Multiaddr::from(Ipv4Addr::LOCALHOST).with(Protocol::Tcp(slow.local_addr().unwrap().port()));

@@ -8,7 +8,9 @@ use cluster_testkit::{
 
 /// Connects three hosts as `a - b - c`. `a` and `c` block each other, so gossip between them must pass through `b`.
 async fn line() -> (Host, Host, Host) {
-    let (a, b, c) = (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
+    let c = Host::start(config()).await;
     a.swarm.forget(c.id());
     c.swarm.forget(a.id());
     a.meet(&b).await;
@@ -61,7 +63,8 @@ async fn a_metric_in_the_name_of_another_peer_is_rejected() {
 #[tokio::test]
 async fn gossip_reaches_a_peer_that_reconnects_before_its_old_connection_ends() {
     let settings = config();
-    let (a, before) = (Host::start(config()).await, Host::start(settings.clone()).await);
+    let a = Host::start(config()).await;
+    let before = Host::start(settings.clone()).await;
     before.meet(&a).await;
     a.listened_to_by(&before).await;
     let b = Host::start(settings).await;

@@ -50,7 +50,8 @@ async fn saving_returns_when_every_known_address_is_in_the_file() {
     let mut settings = config();
     settings.peerstore_file = Some(path.clone());
     let a = Host::start(settings).await;
-    let (b, c) = (Host::start(config()).await, Host::start(config()).await);
+    let b = Host::start(config()).await;
+    let c = Host::start(config()).await;
     // The second address arrives while the first is being written.
     let connect = async |other: &Host| a.swarm.connect(other.id(), vec![other.address()]).await.unwrap();
     tokio::join!(connect(&b), connect(&c));

@@ -16,7 +16,8 @@ fn numbered(number: u32) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_thousand_requests_in_flight_arrive_in_order_and_come_back_to_their_callers() {
     let members = Members::new();
-    let (caller, callee) = (Peer::start().await, Peer::serving(&members).await);
+    let caller = Peer::start().await;
+    let callee = Peer::serving(&members).await;
     caller.meet(&callee).await;
     let calls = caller.swarm.raft_calls();
     let answers = join_all((0..1000).map(|n| calls.call(callee.id, RaftLane::Log, numbered(n)))).await;
@@ -31,7 +32,8 @@ async fn a_thousand_requests_in_flight_arrive_in_order_and_come_back_to_their_ca
 #[tokio::test]
 async fn a_peer_speaks_raft_once_it_answers_and_not_before() {
     let members = Members::new();
-    let (caller, callee) = (Peer::start().await, Peer::start().await);
+    let caller = Peer::start().await;
+    let callee = Peer::start().await;
     caller.meet(&callee).await;
     let calls = caller.swarm.raft_calls();
     for lane in RaftLane::ALL {
@@ -53,7 +55,8 @@ async fn a_peer_speaks_raft_once_it_answers_and_not_before() {
 #[tokio::test]
 async fn a_peer_that_is_no_member_is_refused_as_such() {
     let members = Members::new();
-    let (stranger, callee) = (Peer::start().await, Peer::serving(&members).await);
+    let stranger = Peer::start().await;
+    let callee = Peer::serving(&members).await;
     members.strangers.lock().insert(stranger.id);
     stranger.meet(&callee).await;
     let calls = stranger.swarm.raft_calls();
@@ -68,9 +71,11 @@ async fn a_peer_that_is_no_member_is_refused_as_such() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_that_goes_and_comes_back_is_called_again_and_gets_nothing_twice() {
     let members = Members::new();
-    let (caller, callee) = (Peer::start().await, Peer::serving(&members).await);
+    let caller = Peer::start().await;
+    let callee = Peer::serving(&members).await;
     caller.meet(&callee).await;
-    let (calls, id) = (caller.swarm.raft_calls(), callee.id);
+    let calls = caller.swarm.raft_calls();
+    let id = callee.id;
     let call = |text: String| {
         let calls = calls.clone();
         tokio::spawn(async move { calls.call(id, RaftLane::Log, text.into_bytes()).await })
@@ -104,9 +109,11 @@ async fn a_peer_that_goes_and_comes_back_is_called_again_and_gets_nothing_twice(
 #[tokio::test]
 async fn closing_a_connection_ends_the_calls_over_it() {
     let members = Members::new();
-    let (caller, callee) = (Peer::start().await, Peer::serving(&members).await);
+    let caller = Peer::start().await;
+    let callee = Peer::serving(&members).await;
     caller.meet(&callee).await;
-    let (calls, id) = (caller.swarm.raft_calls(), callee.id);
+    let calls = caller.swarm.raft_calls();
+    let id = callee.id;
     let call = tokio::spawn(async move { calls.call(id, RaftLane::Log, b"slow".to_vec()).await });
     eventually("it has arrived", || members.waiting.load(Ordering::Relaxed) == 1).await;
     caller.swarm.network().forget(callee.id);

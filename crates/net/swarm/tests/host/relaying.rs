@@ -22,7 +22,9 @@ async fn star(relay: SwarmConfig) -> [Host; 3] {
         keyring: relay.keyring.clone(),
         ..config()
     };
-    let (a, b, relay) = (Host::start(hidden()).await, Host::start(hidden()).await, Host::start(relay).await);
+    let a = Host::start(hidden()).await;
+    let b = Host::start(hidden()).await;
+    let relay = Host::start(relay).await;
     a.meet(&relay).await;
     b.meet(&relay).await;
     [relay, a, b]

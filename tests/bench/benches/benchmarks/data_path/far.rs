@@ -61,9 +61,11 @@ pub(crate) fn download(command: &mut Command, source: &str, content: &Path) -> f
 
 /// Starts a Kubo on each machine, and connects them.
 pub(crate) fn kubos(far: &FarApart) -> [Kubo; 2] {
-    let (binary, sides) = (KuboBinary::find_or_build(None).unwrap(), &far.0);
+    let binary = KuboBinary::find_or_build(None).unwrap();
+    let sides = &far.0;
     let [first, second] = [0, 1].map(|machine| {
-        let (control, own) = (sides.control_address(machine), sides.address(machine));
+        let control = sides.control_address(machine);
+        let own = sides.address(machine);
         let mut kubo = Kubo::start_by(&binary, &sides.launcher(machine), control, own).unwrap();
         kubo.ipfs(&[
             "config",
@@ -177,7 +179,8 @@ impl Link {
     }
 
     pub(crate) fn kubo(&self, record: Record<'_>) {
-        let (binary, [first, second]) = (KuboBinary::find_or_build(None).unwrap(), kubos(&self.far));
+        let binary = KuboBinary::find_or_build(None).unwrap();
+        let [first, second] = kubos(&self.far);
         let client = |address| {
             let mut ipfs = self.far.command(1, binary.path());
             ipfs.env("IPFS_PATH", second.repo_path()).args(["--api", &format!("/ip4/{address}/tcp/5001")]);
@@ -193,7 +196,8 @@ impl Link {
     }
 
     pub(crate) fn plain_http(&self, record: Record<'_>) {
-        let (path, mut python) = (self.fresh(FILE), self.far.command(0, "python3"));
+        let path = self.fresh(FILE);
+        let mut python = self.far.command(0, "python3");
         python.args(["-m", "http.server", "8000"]).current_dir(self.folder.path());
         let mut server = KillOnDrop(python.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
         while TcpStream::connect((self.far.0.control_address(0), 8000)).is_err()

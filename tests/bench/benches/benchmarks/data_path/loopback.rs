@@ -37,7 +37,8 @@ fn median(mut round: impl FnMut() -> f64) -> f64 {
 
 /// Adds new content to exactly these peers. It stays in the first one's file `content`.
 fn put(holders: &[TestPeer], files: usize, size: u64) -> String {
-    let (path, count) = (holders[0].path("content"), &holders.len().to_string());
+    let path = holders[0].path("content");
+    let count = &holders.len().to_string();
     if path.exists() {
         remove(&path);
     }
@@ -98,10 +99,8 @@ pub(crate) fn reads(programs: &Path, record: Record<'_>) {
             median(|| download(ctl(programs, &peers[1]).arg("get"), &cid, &peers[1].path("content"))),
         );
     }
-    let (page, mut visitor) = (
-        format!("/ipfs/{}", put(&peers[1..], 1, 16 << 10)),
-        Connection::open(peers[1].ipfs.gateway).unwrap(),
-    );
+    let page = format!("/ipfs/{}", put(&peers[1..], 1, 16 << 10));
+    let mut visitor = Connection::open(peers[1].ipfs.gateway).unwrap();
     let visits =
         || seconds(|| (0..3000).for_each(|_| assert_eq!(visitor.request("GET", &page).unwrap().status, 200)));
     record("gateway: 16 KiB from the holder, per s", 3000.0 / median(visits));
@@ -130,7 +129,8 @@ pub(crate) fn many_peers(programs: &Path, record: Record<'_>) {
 }
 
 pub(crate) fn uploads(programs: &Path, record: Record<'_>) {
-    let (peers, mut seeds) = (cluster(programs, 3), (0..).map(|seed| seed << 32));
+    let peers = cluster(programs, 3);
+    let mut seeds = (0..).map(|seed| seed << 32);
     for (clients, each) in [(1, 100), (16, 40)] {
         let round = || {
             let files = Vec::from_iter(
@@ -183,8 +183,8 @@ async fn crowd(port: u16, cid: &str, pid: u32, record: Record<'_>) {
         let socket = TcpSocket::new_v4()?;
         socket.set_recv_buffer_size(16 << 10)?;
         socket.bind((Ipv4Addr::from_bits(0x7f01_0001 + number), 0).into())?;
-        let (mut stream, mut piece) =
-            (socket.connect((Ipv4Addr::LOCALHOST, port).into()).await?, vec![0; 16 << 10]);
+        let mut stream = socket.connect((Ipv4Addr::LOCALHOST, port).into()).await?;
+        let mut piece = vec![0; 16 << 10];
         stream
             .write_all(
                 format!("GET /ipfs/{cid} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n")

@@ -67,7 +67,9 @@ impl Content {
         stream.write_all(
             format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n").as_bytes(),
         )?;
-        let (mut stream, mut head, mut piece) = (BufReader::new(stream), String::new(), vec![0; CHUNK]);
+        let mut stream = BufReader::new(stream);
+        let mut head = String::new();
+        let mut piece = vec![0; CHUNK];
         while stream.read_line(&mut head)? > "\r\n".len() {}
         ensure!(
             head.starts_with("HTTP/1.1 200"),

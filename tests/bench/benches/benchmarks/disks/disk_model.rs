@@ -130,11 +130,13 @@ fn serve(mut fuse: &File, image: &File, mut arm: Arm) -> io::Result<()> {
         fields.iter().for_each(|(at, value)| bytes[*at..][..4].copy_from_slice(&value.to_le_bytes()));
         bytes
     };
-    let (size, mut request) = (image.metadata()?.len(), vec![0; 2 * MAX_WRITE as usize]);
+    let size = image.metadata()?.len();
+    let mut request = vec![0; 2 * MAX_WRITE as usize];
     while fuse.read(&mut request)? > 0 {
         let field = |at: usize| u32::from_le_bytes(request[at..][..4].try_into().unwrap());
-        let (opcode, offset, length) =
-            (field(4), u64::from(field(48)) | u64::from(field(52)) << 32, field(56));
+        let opcode = field(4);
+        let offset = u64::from(field(48)) | u64::from(field(52)) << 32;
+        let length = field(56);
         let reply = match opcode {
             FORGET | INTERRUPT => continue,
             INIT => Some(structure(

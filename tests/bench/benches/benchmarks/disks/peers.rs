@@ -66,7 +66,8 @@ pub(crate) fn usage(peer: &TestPeer, disks: &[TempDir]) -> Result<Usage> {
     let base = peer.peer.base();
     let [index, pinset] =
         STORES.map(|store| anyhow::Ok((size(&base.join(store))?, journals(&base.join(store))?)));
-    let ((index, of_index), (pinset, of_pinset)) = (index?, pinset?);
+    let (index, of_index) = index?;
+    let (pinset, of_pinset) = pinset?;
     let packs = disks.iter().map(|disk| size(disk.path())).sum::<Result<f64>>()?;
     Ok([
         memory(pid, "RssAnon:") as f64,

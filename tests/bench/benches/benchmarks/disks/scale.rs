@@ -35,13 +35,18 @@ const DISKS: usize = 4;
 const SAMPLE: usize = 2000;
 
 pub(crate) fn size(gibibytes: f64) -> Result<()> {
-    let (mut node, mut table, full) = (Node::new()?, Table::default(), gibibytes * GIB as f64);
+    let mut node = Node::new()?;
+    let mut table = Table::default();
+    let full = gibibytes * GIB as f64;
     let space = rustix::fs::statvfs(node.disks[0].path())?;
     let free = (space.f_bavail * space.f_frsize) as f64 / GIB as f64;
     ensure!(free > 1.02 * gibibytes + 1.0, "only {free:.1} GiB are free in TMPDIR");
-    let (mut files, mut bytes) = (Vec::new(), 0.0);
+    let mut files = Vec::new();
+    let mut bytes = 0.0;
     for (column, wanted) in [("a tenth", full / 10.0), ("full size", full)] {
-        let (record, began, before) = (&mut table.column(column), Instant::now(), bytes);
+        let record = &mut table.column(column);
+        let began = Instant::now();
+        let before = bytes;
         while bytes < wanted {
             let content = Content::mixed(&mut node.dice);
             files.push(content.upload(&node.peer, None)?);
@@ -63,14 +68,16 @@ pub(crate) fn packs(most: usize) -> Result<()> {
     const BLOCK: usize = 64;
     let mut table = Table::default();
     for (column, count) in [("a hundredth", most.div_ceil(100)), ("all packs", most)] {
-        let (mut node, record, bytes) =
-            (Node::new()?, &mut table.column(column), random_bytes(1, count * BLOCK));
+        let mut node = Node::new()?;
+        let record = &mut table.column(column);
+        let bytes = random_bytes(1, count * BLOCK);
         let file = FileBlocks::of(&bytes, BLOCK)?;
         node.peer.peer.stop()?;
         fs::remove_dir_all(node.peer.peer.base().join("blocks/index"))?;
         for (block, number) in file.blocks.iter().zip((1..=count).cycle()) {
             // A CID of version 0 is its multihash.
-            let (key, data) = (block.cid.to_bytes(), &block.data[..]);
+            let key = block.cid.to_bytes();
+            let data = &block.data[..];
             let checksum = xxh3_64_with_seed(data, xxh3_64(&key)).to_le_bytes();
             let parts = [&[key.len() as u8][..], &(data.len() as u32).to_le_bytes(), &checksum, &key, data];
             let path = node.disks[number % DISKS].path().join(format!("packs/{number:08}.pack"));
@@ -156,7 +163,9 @@ impl Node {
     fn confirmations(&self, cid: &Cid, record: Record<'_>) -> Result<()> {
         const OWN_RPC: usize = RawPeer::CALLS + 1;
         const LIST_OF_ONE: u8 = 0x91;
-        let (runtime, service, cid) = (Runtime::new()?, &self.peer.peer, cid.to_bytes());
+        let runtime = Runtime::new()?;
+        let service = &self.peer.peer;
+        let cid = cid.to_bytes();
         let (_, secret) =
             service.variables().iter().find(|(name, _)| name == "CLUSTER_SECRET").context("no secret")?;
         let caller = runtime.block_on(RawPeer::meet(secret, service.swarm_address()))?;

@@ -77,7 +77,8 @@ struct Load {
 impl Load {
     fn upload_read_and_unpin(&mut self) {
         let Self { peers, tokens, files, dice, tally, .. } = self;
-        let (peer, token) = (dice.index(PEERS), dice.index(tokens.len()));
+        let peer = dice.index(PEERS);
+        let token = dice.index(tokens.len());
         let upload =
             tally.count("upload", Content::mixed(dice).upload(&peers[peer], tokens[token].as_deref()));
         files.extend(upload.map(|upload| (upload, peer, token)));
@@ -92,7 +93,8 @@ impl Load {
 
     /// Changes one page of the site, and reads it through any peer.
     fn publish(&mut self) -> Result<()> {
-        let (folder, page) = (self.peers[0].path("site"), self.dice.index(PAGES).to_string());
+        let folder = self.peers[0].path("site");
+        let page = self.dice.index(PAGES).to_string();
         let content = Content { seed: self.dice.next_u64(), size: 30_000 };
         fs::create_dir_all(&folder)?;
         fs::write(folder.join(&page), Vec::from_iter(content.chunks()).concat())?;
@@ -162,7 +164,8 @@ impl Load {
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    let (disks, mut peers) = (peers::folders(2 * PEERS)?, Vec::new());
+    let disks = peers::folders(2 * PEERS)?;
+    let mut peers = Vec::new();
     for (number, disks) in disks.chunks(2).enumerate() {
         let disks = Vec::from_iter(disks.iter().map(|disk| format!("{}={CAPACITY}", disk.path().display())));
         let mut peer = peers::start(peers.first(), &disks, &SETTINGS)?;
@@ -189,7 +192,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     for minute in 1..=options.minutes {
         let before = cpu()?;
         load.run_for_a_minute(minute, options.rate)?;
-        let (cores, files) = ((cpu()? - before) / 60.0, load.files.len());
+        let cores = (cpu()? - before) / 60.0;
+        let files = load.files.len();
         println!("minute {minute}: {cores:.2} cores, {files} files; failed: {}", load.tally.text());
         for (number, usage) in load.samples.iter().filter_map(|samples| samples.last()).enumerate() {
             let cells = USAGE.iter().zip(usage).map(|((name, _), figure)| format!("{name} {figure:5.1}"));

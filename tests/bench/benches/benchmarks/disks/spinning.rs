@@ -32,7 +32,8 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    let (mut table, Options { rate, readers, .. }) = (Table::default(), options);
+    let mut table = Table::default();
+    let Options { rate, readers, .. } = options;
     let plain = plain_files(options, &mut table.column("1 disk"))?;
     let one = gateway(options, 1, &mut table.column("1 disk"))?;
     let four = gateway(options, 4, &mut table.column("4 disks"))?;
@@ -100,7 +101,8 @@ fn plain_files(options: &Options, record: Record<'_>) -> Result<f64> {
         File::open(file)?.sync_all()?;
     }
     let read = |path: &PathBuf| {
-        let (mut file, mut piece) = (File::open(path)?, vec![0; MIB / 4]);
+        let mut file = File::open(path)?;
+        let mut piece = vec![0; MIB / 4];
         while file.read(&mut piece)? > 0 {}
         Ok(())
     };
@@ -110,7 +112,8 @@ fn plain_files(options: &Options, record: Record<'_>) -> Result<f64> {
 
 fn gateway(options: &Options, disks: usize, record: Record<'_>) -> Result<f64> {
     let rig = Rig::new(options, disks)?;
-    let (peer, mut files) = (peers::start(None, &rig.disks, &[])?, Vec::new());
+    let peer = peers::start(None, &rig.disks, &[])?;
+    let mut files = Vec::new();
     peer.until_offers(1)?;
     rig.measure("uploads, one by one", record, || {
         for seed in 0..options.readers as u64 {

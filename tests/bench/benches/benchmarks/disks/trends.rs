@@ -10,7 +10,9 @@ const GROWS: &str = "GROWS";
 
 /// Prints the medians of the middle and the last fifth of each peer's samples. Returns the names of what grows.
 pub(crate) fn judge_usage(samples: &[Vec<Usage>; 3]) -> Vec<String> {
-    let (count, fifth, mut growing) = (samples[0].len(), samples[0].len().div_ceil(5), Vec::new());
+    let count = samples[0].len();
+    let fifth = samples[0].len().div_ceil(5);
+    let mut growing = Vec::new();
     println!("| middle → last fifth | peer 0 | peer 1 | peer 2 | highest | |\n|---|---:|---:|---:|---:|---|");
     for (column, (name, bound)) in USAGE.into_iter().enumerate() {
         let figures = samples.each_ref().map(|rows| Vec::from_iter(rows.iter().map(|row| row[column])));

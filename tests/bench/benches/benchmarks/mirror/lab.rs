@@ -132,7 +132,8 @@ impl Lab {
     }
 
     fn measure<'a>(&self, words: impl Iterator<Item = &'a str>) -> Cost {
-        let (mut time, mut output) = (self.command("time"), Vec::new());
+        let mut time = self.command("time");
+        let mut output = Vec::new();
         let seconds = seconds(|| output = run(time.args(["-f%M", "-o", "memory"]).args(words)));
         let kib: f64 = fs::read_to_string(self.path("memory")).unwrap().trim().parse().unwrap();
         let output = String::from_utf8(output).unwrap().trim().to_owned();
@@ -157,7 +158,8 @@ impl Lab {
 
     /// Kills the client once it has moved about `mib`, and returns how much it was.
     pub(super) fn break_off(&self, side: &Side, words: &str, mib: f64) -> f64 {
-        let (before, mut client) = (side.traffic()[0], self.client(side, words));
+        let before = side.traffic()[0];
+        let mut client = self.client(side, words);
         let mut client = KillOnDrop(client.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
         while side.traffic()[0] - before < mib {
             assert!(client.0.try_wait().unwrap().is_none(), "`{words}` has ended too soon");

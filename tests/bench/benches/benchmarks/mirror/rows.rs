@@ -63,11 +63,13 @@ pub(super) fn again(&Options { scale, no_kubo, .. }: &Options, table: &mut Table
 }
 
 pub(super) fn resume(&Options { scale, no_kubo, .. }: &Options, table: &mut Table) {
-    let (lab, mib) = (Lab::new(), SIZE * scale / MIB);
+    let lab = Lab::new();
+    let mib = SIZE * scale / MIB;
     write_random(&lab.path("film"), (SIZE * scale) as u64).unwrap();
     let mut both = |side: &Side, add: &str| {
         let mut repeat = |work: &str, words: &str| {
-            let (before, record) = (lab.break_off(side, words, 0.75 * mib), &mut table.column(side.name));
+            let before = lab.break_off(side, words, 0.75 * mib);
+            let record = &mut table.column(side.name);
             let cost = lab.cost(side, words);
             cost.record(&format!("{work} after a break"), record);
             record(
@@ -106,8 +108,10 @@ pub(super) fn update(&Options { scale, no_kubo, .. }: &Options, table: &mut Tabl
         let old = added.output;
         let first = seconds(|| copy(&old));
         lab.change(10);
-        let (new, before) = (lab.cost(side, &format!("{add} mirror")).output, side.traffic()[1]);
-        let (second, record) = (seconds(|| update(&old, &new)), &mut table.column(side.name));
+        let new = lab.cost(side, &format!("{add} mirror")).output;
+        let before = side.traffic()[1];
+        let second = seconds(|| update(&old, &new));
+        let record = &mut table.column(side.name);
         record("another holder's first copy: s", first);
         record("its `pin update`: s", second);
         record("its `pin update`: share of the first copy's time", second / first);
@@ -138,7 +142,8 @@ pub(super) fn update(&Options { scale, no_kubo, .. }: &Options, table: &mut Tabl
 }
 
 pub(super) fn follower(&Options { scale, .. }: &Options, table: &mut Table) {
-    let (lab, files) = (Lab::new(), ((80.0 * scale) as usize).max(8));
+    let lab = Lab::new();
+    let files = ((80.0 * scale) as usize).max(8);
     fill(&lab.path("mirror"), files, 512 << 10).unwrap();
     let [host, other] = lab.cluster(&[]);
     let id = other.peer.id().to_owned();
@@ -155,7 +160,8 @@ pub(super) fn follower(&Options { scale, .. }: &Options, table: &mut Table) {
         follow
     };
     // There is room for one version, and not for two.
-    let (mut running, limit) = (follow(), format!("--storage-max={}", files * 875_000));
+    let mut running = follow();
+    let limit = format!("--storage-max={}", files * 875_000);
     running.args(["run", "--init", invitation.split(' ').nth(1).unwrap(), "--ipfs=embedded", &limit]);
     let _running = KillOnDrop(running.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
     let until_held = |cid: &str| {
@@ -168,11 +174,13 @@ pub(super) fn follower(&Options { scale, .. }: &Options, table: &mut Table) {
     let mut moved = 0.0;
     for _ in 0..3 {
         write_random(&lab.path("mirror/0"), 512 << 10).unwrap();
-        let (new, before) = (add("--no-pin"), side.traffic()[1]);
+        let new = add("--no-pin");
+        let before = side.traffic()[1];
         host.ctl(&["pin", "update", "--wait", &old, &new]).unwrap();
         host.ctl(&["pin", "rm", &old]).unwrap();
         until_held(&new);
-        (old, moved) = (new, moved + side.traffic()[1] - before);
+        old = new;
+        moved = moved + side.traffic()[1] - before;
     }
     table.column("ours")("a follower with a limit, for changes of 1.5 MiB: MiB", moved);
 }
@@ -180,7 +188,8 @@ pub(super) fn follower(&Options { scale, .. }: &Options, table: &mut Table) {
 /// Makes a mirror that takes two thirds of each of two peers.
 fn two_thirds(scale: f64) -> (Lab, [TestPeer; 2]) {
     // A node has at least 64 MiB, and keeps a reserve.
-    let (lab, scale) = (Lab::new(), scale.max(0.25));
+    let lab = Lab::new();
+    let scale = scale.max(0.25);
     lab.make_mirror(2000.0 * scale, SIZE * scale);
     let peers = lab.cluster(&[("CLUSTER_EMBEDDED_STORAGEMAX", &((1.5 * SIZE * scale) as u64).to_string())]);
     (lab, peers)
@@ -230,8 +239,8 @@ pub(super) fn snapshots(&Options { scale, .. }: &Options, table: &mut Table) {
 pub(super) fn chain(&Options { scale, no_kubo, .. }: &Options, table: &mut Table) {
     let lab = Lab::on(FarApart::build(Duration::from_millis(100), 200));
     // Kubo takes two round trips for each link, so the chain never grows.
-    let ((cid, car), path) =
-        (chain_car((1000.0 * scale.min(1.0)) as usize, 1024).unwrap(), lab.path("chain.car"));
+    let (cid, car) = chain_car((1000.0 * scale.min(1.0)) as usize, 1024).unwrap();
+    let path = lab.path("chain.car");
     fs::write(&path, &car).unwrap();
     // The client is on the second machine, and the first holds the chain.
     let mut export = |name, client: &dyn Fn(&str) -> Command| {

@@ -14,7 +14,8 @@ const DOUBLE: f64 = 36.0;
 
 /// Returns an SVG image.
 pub(super) fn draw(sections: &[(&str, Table)]) -> Result<String> {
-    let (mut body, mut y) = (String::new(), LINE);
+    let mut body = String::new();
+    let mut y = LINE;
     for (title, table) in sections {
         y += LINE * 3 / 2;
         writeln!(body, r#"<text x="12" y="{y}" font-weight="bold">{title}</text>"#)?;
@@ -25,9 +26,13 @@ pub(super) fn draw(sections: &[(&str, Table)]) -> Result<String> {
                 y += LINE;
                 let factor = if row.ends_with("/s") { ours / theirs } else { theirs / ours };
                 let length = DOUBLE * factor.log2().clamp(-2.9, 6.0);
-                let (left, width, top) = (EQUAL + length.min(0.0), length.abs().max(1.0), y - 12);
+                let left = EQUAL + length.min(0.0);
+                let width = length.abs().max(1.0);
+                let top = y - 12;
                 let colour = if factor >= 1.0 { "#2b7bba" } else { "#d9730d" };
-                let (label, factor, end) = (row.replace('`', ""), text(factor), left + width + 6.0);
+                let label = row.replace('`', "");
+                let factor = text(factor);
+                let end = left + width + 6.0;
                 writeln!(
                     body,
                     r#"<text x="{LABELS}" y="{y}" text-anchor="end">{label}</text><rect x="{left:.0}" y="{top}" width="{width:.0}" height="14" fill="{colour}"/><text x="{end:.0}" y="{y}">{factor} × {rival}</text>"#

@@ -23,10 +23,12 @@ pub(super) const SERVE_SMALL: &str = "gateway: 16 KiB, 16 clients, requests/s";
 type Round = Vec<(&'static str, f64)>;
 
 pub(super) fn measure(garage: &Path) -> Result<Table> {
-    let (mut table, folder) = (Table::default(), tempfile::tempdir()?);
+    let mut table = Table::default();
+    let folder = tempfile::tempdir()?;
     let path = folder.path().join("content");
 
-    let (nodes, kubos) = (start(Program::Ours, [Holder::Node; 2])?, start(Program::Ours, [Holder::Kubo; 2])?);
+    let nodes = start(Program::Ours, [Holder::Node; 2])?;
+    let kubos = start(Program::Ours, [Holder::Kubo; 2])?;
     let [first, second] = [0, 1].map(|number| kubos.members[number].ipfs.kubo.as_ref().unwrap());
     first.connect(second)?;
     let ours = || {
@@ -61,7 +63,8 @@ pub(super) fn measure(garage: &Path) -> Result<Table> {
     };
     alternate(&mut table, &[("nginx", &nginx)])?;
 
-    let (nodes, garage) = (start(Program::Ours, [Holder::Node; 3])?, Garage::start(garage)?);
+    let nodes = start(Program::Ours, [Holder::Node; 3])?;
+    let garage = Garage::start(garage)?;
     let ours = || {
         three_nodes(&path, &|| {
             // Garage, too, answers when two of three nodes have synced the data.
@@ -93,7 +96,8 @@ fn one_node(
     add: &dyn Fn() -> Result<String>,
     copy: &dyn Fn(&str) -> Result<()>,
 ) -> Result<Round> {
-    let (mut round, mut cid) = (Round::new(), String::new());
+    let mut round = Round::new();
+    let mut cid = String::new();
     fill(path, 1, 512 * MIB)?;
     round.push((ADD_LARGE, seconds(|| cid = add().unwrap())));
     round.push(("a second node fetches it, s", seconds(|| copy(&cid).unwrap())));

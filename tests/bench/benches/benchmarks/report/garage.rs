@@ -24,7 +24,8 @@ pub(super) struct Garage {
 
 impl Garage {
     pub(super) fn start(program: &Path) -> Result<Self> {
-        let (folder, secret) = (tempfile::tempdir()?, random_secret()?);
+        let folder = tempfile::tempdir()?;
+        let secret = random_secret()?;
         let ports = [free_ports()?, free_ports()?, free_ports()?];
         let command = |node: usize, words: &str| {
             let mut command = Command::new(program);
@@ -70,7 +71,8 @@ impl Garage {
 
     /// Uploads a file to the first node, and returns its URL on the second.
     pub(super) fn put(&self, file: &Path) -> Result<String> {
-        let (name, mut curl) = (random_secret()?, Command::new("curl"));
+        let name = random_secret()?;
+        let mut curl = Command::new("curl");
         curl.args(["-sS", "--fail-with-body", "--noproxy", "*"]);
         curl.args(["--aws-sigv4", "aws:amz:garage:s3", "-u", &format!("{KEY}:{:064}", 0)]);
         curl.args(["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-T"]).arg(file);

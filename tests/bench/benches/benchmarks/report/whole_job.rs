@@ -28,7 +28,8 @@ struct Tables {
 
 /// Returns the times, and the footprint.
 pub(super) fn measure(go: &GoPrograms) -> Result<(Table, Table)> {
-    let (mut tables, ours) = (Tables::default(), Programs::build()?);
+    let mut tables = Tables::default();
+    let ours = Programs::build()?;
     tables.add(OURS, &start(Program::Ours, [Holder::Node; 3])?, &ours.ctl, &[])?;
     for (column, program, ctl) in
         [("ours with Kubo", Program::Ours, &ours.ctl), ("Go with Kubo", Program::Go, &go.ctl)]
@@ -59,9 +60,11 @@ impl Tables {
         ctl: &Path,
         kubos: &[u32],
     ) -> Result<()> {
-        let (first, mut footprint) = (&cluster.members[0], self.footprint.column(column));
+        let first = &cluster.members[0];
+        let mut footprint = self.footprint.column(column);
         // The first peer gets the uploads, so it is the busiest.
-        let (peer, path) = (first.peer.pid().unwrap(), first.path("content"));
+        let peer = first.peer.pid().unwrap();
+        let path = first.path("content");
         let mut memory = |when: &str, read: fn(u32) -> Result<f64>| {
             footprint(&format!("peer {when}, MiB"), read(peer)?);
             let kubo = kubos.first().map_or(Ok(0.0), |kubo| read(*kubo))?;

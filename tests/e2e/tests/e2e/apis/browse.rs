@@ -48,7 +48,8 @@ fn removal(number: u64) -> BulkChange {
 
 /// Pages through all results of a pin status search.
 async fn pages(client: &Client, search: &Search, scope: Scope, limit: usize) -> Vec<(String, usize)> {
-    let (mut found, mut cursor) = (Vec::new(), None::<String>);
+    let mut found = Vec::new();
+    let mut cursor = None::<String>;
     loop {
         let page = client.page_of_statuses(search, scope, limit, cursor.as_deref()).await.unwrap();
         assert!(page.entries.len() <= limit);

@@ -44,7 +44,8 @@ impl Scene {
             }
             cids
         };
-        let (here, there) = (asked.peer.id(), holder.peer.id());
+        let here = asked.peer.id();
+        let there = holder.peer.id();
         let only = pin("only", format!("replication=1&user-allocations={there}"));
         let shared = pin("shared", format!("replication=2&user-allocations={there},{here}"));
         let everywhere = pin("everywhere", "replication=-1".to_owned());
@@ -63,7 +64,8 @@ impl Scene {
 
     /// Returns the entries of a list, of all its pages.
     fn list(&self, method: &str, path: &str) -> Vec<Value> {
-        let (mut entries, mut cursor) = (Vec::new(), String::new());
+        let mut entries = Vec::new();
+        let mut cursor = String::new();
         loop {
             let response = self.asked.rest(method, &format!("{path}{cursor}")).unwrap();
             assert!(response.status < 300 && response.stream_error.is_none(), "{path}: {response:?}");

@@ -246,7 +246,8 @@ async fn stored_blocks_and_imports_are_pinned_and_other_calls_are_forwarded() {
 #[tokio::test(flavor = "multi_thread")]
 async fn web_pages_are_refused_and_users_must_log_in() {
     let users = [("CLUSTER_IPFSPROXY_BASICAUTHCREDENTIALS", "ann:secret")];
-    let (open, closed) = (Proxied::start(&[]), Proxied::start(&users));
+    let open = Proxied::start(&[]);
+    let closed = Proxied::start(&users);
     assert_eq!(open.request("POST", "/api/v0/version", &[]).status, 200);
     assert_eq!(open.request("GET", "/api/v0/version", &[]).status, 405);
     let cid = made_up_cid(1).unwrap();
@@ -312,7 +313,8 @@ async fn stored_blocks_are_allocated_to_this_peer_and_repo_stat_adds_up_all() {
 #[tokio::test(flavor = "multi_thread")]
 async fn options_and_settings_mean_what_they_mean_to_kubo() {
     let proxied = Proxied::start(&[]);
-    let (kubo, folder) = (&proxied.one.ipfs, proxied.one.path("site"));
+    let kubo = &proxied.one.ipfs;
+    let folder = proxied.one.path("site");
     let form = [("Content-Type", "multipart/form-data; boundary=b".to_owned())];
     let part = "--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\n";
     let body = format!("{part}{}\r\n--b--\r\n", "content".repeat(100));

@@ -94,7 +94,8 @@ async fn raft_has_metrics_of_its_own() {
         &TestPeer::new("raft", Mock, &environment).unwrap().started().unwrap();
     let is_ready = async || client.raft_health().await.is_ok_and(|health| health.ready);
     assert!(holds_within(Duration::from_secs(30), is_ready).await, "{}", peer.log_text());
-    let (health, numbers) = (client.raft_health().await.unwrap(), scrape(port_of(&address)));
+    let health = client.raft_health().await.unwrap();
+    let numbers = scrape(port_of(&address));
     let number = |name: &str| numbers[&format!("ipfscluster_raft_{name}")];
     assert_eq!((number("leader"), number("ready")), (1.0, 1.0));
     assert_eq!(number("lag"), number("committed_index") - number("applied_index"));

@@ -29,7 +29,8 @@ fn printed(output: Output) -> String {
 fn a_folder_passes_with_and_without_buffering() {
     let peer = TestPeer::start(Holder::Kubo, &[]).unwrap();
     let site = site(&peer, 16);
-    let (root, site) = (peer.add(&site, &[]).unwrap(), site.to_str().unwrap());
+    let root = peer.add(&site, &[]).unwrap();
+    let site = site.to_str().unwrap();
     for directives in ["", UNBUFFERED] {
         let nginx = Nginx::plain(&peer, directives);
         assert_eq!(printed(nginx.ctl(&["add", "-r", "-Q", site])), root, "{directives}");

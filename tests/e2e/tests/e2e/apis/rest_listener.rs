@@ -201,7 +201,8 @@ async fn a_token_replaces_the_password_and_neither_is_logged() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_access_log_is_written_to_its_file_also_after_a_rename() {
     let mut one = make(&[("CLUSTER_RESTAPI_HTTPLOGFILE", "rest.log")]).started().unwrap();
-    let (file, moved) = (one.peer.base().join("rest.log"), one.peer.base().join("rest.log.1"));
+    let file = one.peer.base().join("rest.log");
+    let moved = one.peer.base().join("rest.log.1");
     let until = |file: &PathBuf, line: &str| {
         let started = Instant::now();
         while !fs::read_to_string(file).unwrap_or_default().contains(line) {

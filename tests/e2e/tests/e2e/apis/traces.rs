@@ -36,7 +36,8 @@ fn collector() -> (u16, Receiver<(String, ExportTraceServiceRequest)>) {
                 let mut stream = BufReader::new(stream.unwrap());
                 let mut first = String::new();
                 while stream.read_line(&mut first).unwrap() > 0 {
-                    let (mut length, mut line) = (0, String::new());
+                    let mut length = 0;
+                    let mut line = String::new();
                     while stream.read_line(&mut line).unwrap() > 2 {
                         let (name, value) = line.split_once(':').unwrap();
                         if name.eq_ignore_ascii_case("content-length") {
@@ -91,7 +92,8 @@ async fn traced(share: &str) -> (Vec<Span>, Option<Resource>, String) {
     assert!(answer.starts_with("HTTP/1.1 400"), "{answer}");
     // When it stops, the peer sends the remaining spans.
     one.peer.stop().unwrap();
-    let (mut spans, mut resource) = (Vec::new(), None);
+    let mut spans = Vec::new();
+    let mut resource = None;
     for (first, request) in taken.try_iter() {
         assert!(first.starts_with("POST /v1/traces "), "{first}");
         for of_resource in request.resource_spans {
@@ -122,7 +124,8 @@ async fn requests_and_calls_are_traced() {
     assert!(listing.end_time_unix_nano > listing.start_time_unix_nano);
     let pinned = named("POST /pins");
     assert!(pinned.parent_span_id.is_empty());
-    let (tracked, call) = (named("tracker pin"), named("ipfs pin/add"));
+    let tracked = named("tracker pin");
+    let call = named("ipfs pin/add");
     assert_eq!(text_of(&tracked.attributes, "cid"), made_up_cid(1).unwrap().to_string());
     assert!(tracked.parent_span_id.is_empty());
     assert_eq!((call.kind, &call.parent_span_id), (Client as i32, &tracked.span_id));

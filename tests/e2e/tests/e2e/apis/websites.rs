@@ -15,7 +15,8 @@ async fn a_site_is_served_and_pinned_under_its_domain() {
     KuboBinary::find_or_build(None).unwrap();
     let Some(names) = name_server().await else { return };
     let mut node = TestPeer::start(Holder::Node, &[("CLUSTER_GATEWAY_SUBDOMAINHOSTS", "localhost")]).unwrap();
-    let (folder, long) = (node.path("site"), format!("docs/{}", "ä".repeat(100)));
+    let folder = node.path("site");
+    let long = format!("docs/{}", "ä".repeat(100));
     fs::create_dir_all(folder.join("docs")).unwrap();
     fs::write(folder.join("index.html"), "home").unwrap();
     fs::write(folder.join("_redirects"), "/* /index.html 200").unwrap();

@@ -145,7 +145,8 @@ async fn follow(count: usize) {
 
     // An untrusted peer removes a pin, then the trusted one removes another. Only the second unpin may take effect.
     let stranger = untrusted(&publisher).await;
-    let (taken, kept) = (publisher.pins[0], publisher.pins[1]);
+    let taken = publisher.pins[0];
+    let kept = publisher.pins[1];
     stranger.unpin(&kept).await.unwrap();
     assert_eq!(pinset(&stranger.client).await.unwrap().len(), count - 1);
     publisher.one.unpin(&taken).await.unwrap();

@@ -14,7 +14,8 @@ use tokio::{
 
 #[tokio::test]
 async fn a_peer_starts_on_random_ports() {
-    let (base, [no_ipfs]) = (tempfile::tempdir().unwrap(), free_ports().unwrap().map(loopback));
+    let base = tempfile::tempdir().unwrap();
+    let [no_ipfs] = free_ports().unwrap().map(loopback);
     let service = || {
         let mut command = Command::new(Programs::build().unwrap().service);
         command.arg("--config").arg(base.path()).kill_on_drop(true).envs([
@@ -28,7 +29,8 @@ async fn a_peer_starts_on_random_ports() {
     let init = service().args(["init", "--randomports"]).output().await.unwrap();
     assert!(init.status.success(), "{init:?}");
     let mut daemon = service().arg("daemon").stderr(Stdio::piped()).spawn().unwrap();
-    let (mut lines, mut log) = (BufReader::new(daemon.stderr.take().unwrap()), String::new());
+    let mut lines = BufReader::new(daemon.stderr.take().unwrap());
+    let mut log = String::new();
     while !log.contains("peer started") {
         let read = timeout(Duration::from_mins(1), lines.read_line(&mut log)).await;
         assert!(matches!(read, Ok(Ok(1..))), "{log}");

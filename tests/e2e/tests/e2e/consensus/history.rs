@@ -30,8 +30,8 @@ async fn a_peer_from_before_the_pruning_brings_back_nothing_and_loses_nothing() 
         let mut wanted = cids.map(|cid: cluster_client::Cid| cid.to_string());
         wanted.sort();
         let look = async |member: &TestPeer<Kubo>| {
-            let (pins, mut held) =
-                (Vec::from_iter(pinset(&member.client).await?.into_keys()), member.ipfs.pins("recursive")?);
+            let pins = Vec::from_iter(pinset(&member.client).await?.into_keys());
+            let mut held = member.ipfs.pins("recursive")?;
             held.retain(|cid| [kept, removed, own].iter().any(|ours| ours.to_string() == *cid));
             held.sort();
             Ok((pins == wanted && held == wanted, format!("{pins:?}, {held:?}")))
@@ -113,7 +113,8 @@ async fn a_newcomer_takes_the_state_and_later_the_blocks_until_they_are_pruned()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_half_done_reconciliation_unpins_nothing() {
     let peers = with_mocks();
-    let (mut first, removed) = (imported(&peers, "first", 0, 0), made_up_cid(u64::MAX).unwrap());
+    let mut first = imported(&peers, "first", 0, 0);
+    let removed = made_up_cid(u64::MAX).unwrap();
     let mut second = joined(&peers, "second", &first);
     first.client.pin(&ipfs_path(&removed).unwrap(), &PinOptions::default()).await.unwrap();
     eventually("it is pinned", || second.ipfs.pinned(&removed) == Some(PinnedAs::Recursive)).await;

@@ -72,7 +72,8 @@ async fn a_peer_with_a_damaged_raft_log_refuses_to_start() {
     let whole = cluster.members[lost].peer.base().join("whole");
     copy(&store, &whole);
     let entries = raft_entries(cluster.members[lost].peer.base()).unwrap();
-    let (last, middle) = (entries[entries.len() - 1], entries[entries.len() / 2]);
+    let last = entries[entries.len() - 1];
+    let middle = entries[entries.len() / 2];
     for (index, damage) in [
         (last, Damage::Remove),
         (middle, Damage::Remove),
@@ -343,7 +344,8 @@ async fn peers_of_different_clusters_refuse_each_other() {
     })
     .await;
     let said = [both.health(0).await.error, both.health(1).await.error];
-    let (theirs, ours) = ("data folder belongs to cluster ", "that of this peer to ");
+    let theirs = "data folder belongs to cluster ";
+    let ours = "that of this peer to ";
     let ids = cluster_id_in(&said[0], theirs);
     assert!(ids.len() == 32, "{said:?}");
     assert_eq!(ids, cluster_id_in(&said[1], ours));

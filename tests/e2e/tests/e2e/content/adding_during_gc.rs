@@ -33,12 +33,16 @@ fn connector(daemon: &Daemon, records: &std::path::Path) -> Arc<Kubo> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn no_garbage_collection_takes_what_is_added_before_it_is_pinned() {
-    let (daemon, records) = (Arc::new(daemon()), tempfile::tempdir().unwrap());
+    let daemon = Arc::new(daemon());
+    let records = tempfile::tempdir().unwrap();
     let ipfs = connector(&daemon, records.path());
     let cluster = FakeCluster::with_ipfs(vec![Arc::default()], ipfs.clone());
-    let (done, rounds) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+    let done = Arc::new(AtomicBool::new(false));
+    let rounds = Arc::new(AtomicUsize::new(0));
     let collector = {
-        let (daemon, done, rounds) = (daemon.clone(), done.clone(), rounds.clone());
+        let daemon = daemon.clone();
+        let done = done.clone();
+        let rounds = rounds.clone();
         std::thread::spawn(move || {
             while !done.load(Ordering::SeqCst) {
                 daemon.ipfs(&["repo", "gc", "--quiet"]).unwrap();

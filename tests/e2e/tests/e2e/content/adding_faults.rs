@@ -66,7 +66,9 @@ async fn adds_survive(adds: u64) {
     let mut cluster = Cluster::with_kubos(3, &ENVIRONMENT).await.unwrap();
     let seed = u64::from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos());
     println!("seed {seed}");
-    let (mut dice, mut acknowledged, mut failed) = (Dice::new(seed), BTreeMap::new(), Vec::new());
+    let mut dice = Dice::new(seed);
+    let mut acknowledged = BTreeMap::new();
+    let mut failed = Vec::new();
     let enough = adds.div_ceil(4) as usize;
     for number in 0..adds + 8 {
         // A kill may fail an add, so a few adds can all fail by chance.

@@ -12,7 +12,8 @@ fn pieces() -> (String, Vec<Vec<u8>>) {
     write_random(&source.path("file"), 2 << 20).unwrap();
     let root = source.add(&source.path("file"), &[]).unwrap();
     let whole = source.own_blocks(&root).unwrap();
-    let (mut rest, mut sections) = (&whole[..], Vec::new());
+    let mut rest = &whole[..];
+    let mut sections = Vec::new();
     while let Some(last) = rest.iter().position(|byte| *byte < 0x80) {
         let length =
             rest[..=last].iter().rev().fold(0, |length, byte| length << 7 | usize::from(byte & 0x7f));
@@ -28,7 +29,8 @@ fn add(peer: &TestPeer, piece: &[u8], options: &[&str]) {
 }
 
 fn a_missing_piece_is_named_and_the_last_completes_the_pin(holder: Holder) {
-    let (peer, (root, pieces)) = (TestPeer::start(holder, &[]).unwrap(), pieces());
+    let peer = TestPeer::start(holder, &[]).unwrap();
+    let (root, pieces) = pieces();
     add(&peer, &pieces[0], &[]);
     peer.until_status(&root, "the CAR file is incomplete: the block Qm").unwrap();
     add(&peer, &pieces[1], &[]);
@@ -49,7 +51,8 @@ fn a_node_takes_pieces() {
 
 #[test]
 fn later_pieces_go_to_the_holder_of_the_first() {
-    let (roomy, (root, pieces)) = (TestPeer::start(Holder::Node, &[]).unwrap(), pieces());
+    let roomy = TestPeer::start(Holder::Node, &[]).unwrap();
+    let (root, pieces) = pieces();
     let holder = roomy.add_peer(Holder::Node, &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB")]).unwrap();
     add(&roomy, &pieces[0], &["--rmin=1", "--rmax=1", "--allocs", holder.peer.id()]);
     pieces[1..].iter().for_each(|piece| add(&roomy, piece, &["--rmin=1", "--rmax=1"]));

@@ -18,7 +18,8 @@ use std::{fs, time::Duration};
 
 #[test]
 fn a_cached_block_is_no_copy_obeys_denylists_and_goes_with_the_garbage() {
-    let (mut holder, [metrics]) = (TestPeer::start(Holder::Kubo, &WATCHFUL).unwrap(), free_ports().unwrap());
+    let mut holder = TestPeer::start(Holder::Kubo, &WATCHFUL).unwrap();
+    let [metrics] = free_ports().unwrap();
     let scraped =
         [("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &loopback(metrics))];
     let other = holder.add_peer(Node, &scraped).unwrap();
@@ -84,7 +85,8 @@ fn a_frozen_peer_is_named_and_its_content_comes_from_the_other_holder() {
     let mut fleet = Cluster::start("crdt", &[Node; 3], &[]).unwrap();
     let cids = fleet.add(4, 2, &[1, 2]);
     fleet.until_whole("");
-    let (first, frozen) = (&fleet.members[0], &fleet.members[2].peer);
+    let first = &fleet.members[0];
+    let frozen = &fleet.members[2].peer;
     frozen.freeze(true).unwrap();
     for cid in &cids {
         assert!(first.get(&format!("/ipfs/{cid}"), &[]).unwrap().body == fleet.files[cid]);

@@ -44,8 +44,8 @@ fn only_pack(base: &Path) -> PathBuf {
 #[test]
 fn nodes_and_kubo_feed_each_other() {
     let node = TestPeer::start(Holder::Node, &[]).unwrap();
-    let (kubo, other) =
-        (node.add_peer(Holder::Kubo, &[]).unwrap(), node.add_peer(Holder::Node, &[]).unwrap());
+    let kubo = node.add_peer(Holder::Kubo, &[]).unwrap();
+    let other = node.add_peer(Holder::Node, &[]).unwrap();
     let all = [&node, &kubo, &other];
     assert_same_blocks(&node.add(&content(&node, 1), &[]).unwrap(), &all);
     let folder = kubo.add(&content(&kubo, 2), &["--cid-version", "1", "--hash", "blake2b-256"]).unwrap();
@@ -95,8 +95,8 @@ fn nodes_and_kubo_feed_each_other() {
 #[test]
 fn a_pin_is_put_together_from_several_peers_and_resumes_after_a_kill() {
     let mut first = TestPeer::start(Holder::Node, &[]).unwrap();
-    let (mut second, mut third) =
-        (first.add_peer(Holder::Node, &[]).unwrap(), first.add_peer(Holder::Node, &[]).unwrap());
+    let mut second = first.add_peer(Holder::Node, &[]).unwrap();
+    let mut third = first.add_peer(Holder::Node, &[]).unwrap();
     let bytes = random_bytes(1, 4 << 20);
     let file = |name: &str, bytes: &[u8]| {
         fs::write(first.path(name), bytes).unwrap();
@@ -275,7 +275,8 @@ fn the_proxy_of_a_node_serves_kubos_command_line_and_refuses_the_rest_clearly() 
 
 #[test]
 fn plain_init_writes_kubo_and_names_the_flag_if_no_daemon_answers() {
-    let (folder, daemon) = (tempfile::tempdir().unwrap(), FileServer::start("").unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let daemon = FileServer::start("").unwrap();
     let answering = daemon.url("").rsplit(':').next().unwrap().trim_end_matches('/').to_owned();
     for (port, is_named) in [("1", true), (answering.as_str(), false)] {
         let mut init = Command::new(Programs::build().unwrap().service);
@@ -307,7 +308,8 @@ fn the_quickstart_works_with_raft_and_with_kubo() {
 }
 
 fn quickstart(options: &[&str]) {
-    let (service, folder) = (Programs::build().unwrap().service, tempfile::tempdir().unwrap());
+    let service = Programs::build().unwrap().service;
+    let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(Programs::xtask().unwrap());
     command.args(["quickstart", "--once", "--programs"]).arg(service.parent().unwrap());
     let output = command.arg("--folder").arg(folder.path().join("peers")).args(options).output().unwrap();

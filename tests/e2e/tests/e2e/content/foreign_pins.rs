@@ -36,7 +36,8 @@ async fn foreign_pins_are_never_touched() {
     let at_first = count(&all(&one));
 
     // Try everything that could affect the foreign pins: pin, unpin, unpin a foreign pin (refused), kill, start, stop.
-    let [kept, gone] = [one.add_random(1 << 10).unwrap(), one.add_random(1 << 10).unwrap()];
+    let kept = one.add_random(1 << 10).unwrap();
+    let gone = one.add_random(1 << 10).unwrap();
     for cid in [&kept, &gone] {
         one.pin(cid, &PinOptions::default()).await.unwrap();
         one.until_tracked(cid, TrackerStatus::Pinned).await.unwrap();

@@ -100,7 +100,8 @@ fn each_import_option_gives_the_output_of_a_full_upload() {
         "--profile unixfs-v1-2025 --no-pin --local tree",
     ] {
         let add = |more: &str| site.send(&format!("--enc json add -r {options} {more}"));
-        let ((first, _), (again, sent)) = (add(""), add(""));
+        let (first, _) = add("");
+        let (again, sent) = add("");
         assert!(sent < MIB / 10, "{options}: {sent}");
         assert_eq!([&first, &again], [&add("--full").0; 2], "{options}");
     }
@@ -116,7 +117,8 @@ fn each_import_option_gives_the_output_of_a_full_upload() {
 }
 
 fn a_new_version_goes_to_the_holders_of_the_old(holders: &[Holder]) {
-    let (site, add) = (Site::start(holders, &[]), "add -rQ --replication 2 tree");
+    let site = Site::start(holders, &[]);
+    let add = "add -rQ --replication 2 tree";
     let old = site.ctl(add).ok();
     // The edit keeps size and mtime.
     site.run("touch -r tree/a/aa time; head -c 16K /dev/urandom >tree/a/aa; touch -r time tree/a/aa");
@@ -260,7 +262,8 @@ fn tenants_of_kubo_get_past_no_limit() {
 #[test]
 fn without_offers_add_sends_everything_and_publish_what_the_last_version_lacks() {
     let mut site = Site::start(&[Node], &[]);
-    let (lines, version) = (site.ctl("add -r tree").ok(), site.ctl("add -rQ --cid-version 1 tree").ok());
+    let lines = site.ctl("add -r tree").ok();
+    let version = site.ctl("add -rQ --cid-version 1 tree").ok();
     let published = site.ctl("publish site tree");
     assert!(published.err.contains(&version) && published.err.contains("sent 0 of"), "{published:?}");
     site.proxy.hide_route("/offer");

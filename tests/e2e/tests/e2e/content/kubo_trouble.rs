@@ -146,7 +146,8 @@ async fn failing_unpins_do_not_delay_others_and_recover() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_daemon_delays_only_the_pinning() {
     let one = TestPeer::with_mock(&[]).await.unwrap();
-    let (slow, (hold, held)) = (Script::after(Duration::from_secs(2)), tokio::sync::watch::channel(()));
+    let slow = Script::after(Duration::from_secs(2));
+    let (hold, held) = tokio::sync::watch::channel(());
     for endpoint in [Endpoint::PinAdd, Endpoint::PinRm, Endpoint::PinLs] {
         one.ipfs.script(endpoint, Script { held: Some(held.clone()), ..slow.clone() });
     }

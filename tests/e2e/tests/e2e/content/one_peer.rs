@@ -65,7 +65,8 @@ async fn a_peer_raises_its_limit_of_open_files() {
     let limits = fs::read_to_string(format!("/proc/{}/limits", one.peer.pid().unwrap())).unwrap();
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
     let mut numbers = line.split_whitespace();
-    let (soft, hard) = (numbers.next().unwrap(), numbers.next().unwrap());
+    let soft = numbers.next().unwrap();
+    let hard = numbers.next().unwrap();
     assert_ne!(soft, "256");
     assert_eq!(soft, hard);
 }
@@ -96,7 +97,8 @@ async fn a_status_never_returns_from_pinning_to_queued() {
         let cid = made_up_cid(number).unwrap();
         one.pin(&cid, &PinOptions::default()).await.unwrap();
         let look = async || {
-            let (mut seen, deadline) = (Vec::new(), Instant::now() + LIMIT);
+            let mut seen = Vec::new();
+            let deadline = Instant::now() + LIMIT;
             while seen.last() != Some(&TrackerStatus::Pinned) {
                 assert!(Instant::now() < deadline, "{seen:?}");
                 let status = one.status(&cid).await.unwrap().status;

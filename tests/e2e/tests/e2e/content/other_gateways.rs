@@ -57,9 +57,11 @@ impl Origin {
         tls: Option<ServerConfig>,
         change: impl Fn(&str, Vec<u8>) -> Answer + Send + 'static,
     ) -> (u16, Asked) {
-        let (listener, asked) = (TcpListener::bind("127.0.0.1:0").unwrap(), Asked::default());
-        let (front, kubo, tls) =
-            ((listener.local_addr().unwrap().port(), asked.clone()), self.port, tls.map(Arc::new));
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let asked = Asked::default();
+        let front = (listener.local_addr().unwrap().port(), asked.clone());
+        let kubo = self.port;
+        let tls = tls.map(Arc::new);
         let answer = move |path: &str| {
             asked.lock().push(path.to_owned());
             change(path, Connection::open(kubo).unwrap().request("GET", path).unwrap().body)
@@ -126,7 +128,8 @@ fn a_dag_comes_as_one_car_file_over_https_and_a_dead_gateway_is_left() {
     let (port, asked) = origin.front(Some(tls), |_, body| ("200 OK", body));
     let certificate = origin.folder.path().join("ca.pem");
     fs::write(&certificate, pem).unwrap();
-    let (silent, broken) = (TcpListener::bind("127.0.0.1:0").unwrap(), FileServer::start("").unwrap());
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let broken = FileServer::start("").unwrap();
     broken.answer("504 Gateway Timeout", &[], "");
     let gateways =
         format!("{},http://{},https://127.0.0.1:{port}", broken.url(""), silent.local_addr().unwrap());
@@ -134,7 +137,8 @@ fn a_dag_comes_as_one_car_file_over_https_and_a_dead_gateway_is_left() {
         [("CLUSTER_EMBEDDED_GATEWAYS", &*gateways), ("SSL_CERT_FILE", certificate.to_str().unwrap())];
     let node = TestPeer::start(Holder::Node, &variables).unwrap();
 
-    let (first, second) = (origin.file(1, 400), origin.file(2, 20));
+    let first = origin.file(1, 400);
+    let second = origin.file(2, 20);
     origin.assert_fetched(&node, &first);
     assert_eq!(*asked.lock(), ["raw", "car"].map(|format| format!("/ipfs/{first}?format={format}")));
     // A direct pin gets one block. The rest still comes as a CAR file, although its root is stored by then.
@@ -151,7 +155,8 @@ fn a_dag_comes_as_one_car_file_over_https_and_a_dead_gateway_is_left() {
 
 #[test]
 fn a_gateway_is_left_alone_for_the_time_that_it_names() {
-    let (origin, refused) = (Origin::start(), Arc::new(Mutex::new(Vec::new())));
+    let origin = Origin::start();
+    let refused = Arc::new(Mutex::new(Vec::new()));
     let times = refused.clone();
     // Refuses the first request for a block, and the first for a CAR file.
     let (port, asked) = origin.front(None, move |path, body| {
@@ -216,7 +221,8 @@ fn what_kubo_stores_is_fetched_through_its_redirect_from_localhost() {
         let only_own = [("Cache-Control", "only-if-cached")];
         assert_eq!(other.get(&format!("/ipfs/{long_hash}"), &only_own).unwrap().body, b"a long hash");
     }
-    let (car, alone) = (node.path("car").display().to_string(), TestPeer::start(Holder::Node, &[]).unwrap());
+    let car = node.path("car").display().to_string();
+    let alone = TestPeer::start(Holder::Node, &[]).unwrap();
     node.ctl(&["get", "--car", "-o", &car, &jose]).unwrap();
     alone.ctl(&["add", "--format", "car", &car]).unwrap();
     alone.until_pinned(&jose).unwrap();

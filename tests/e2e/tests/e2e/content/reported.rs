@@ -61,7 +61,8 @@ async fn a_build_can_add_a_car_file_in_several_parts() {
     fs::write(site.join("zip"), "zip").unwrap();
     let root =
         builder.ipfs(&["add", "-rQ", "--cid-version=1", site.to_str().unwrap()]).unwrap().trim().to_owned();
-    let (cid, file) = (root.parse().unwrap(), one.path("site.car"));
+    let cid = root.parse().unwrap();
+    let file = one.path("site.car");
     builder.export_car(&root, &file).unwrap();
     let car = fs::read(&file).unwrap();
     let add = |content: &[u8]| {

@@ -221,7 +221,8 @@ fn files_pipes_and_car_files_keep_their_cids() {
 #[test]
 fn a_new_version_keeps_the_shards_that_have_not_changed() {
     let mut archive = Archive::small();
-    let (old, before) = (archive.root.clone(), archive.shards());
+    let old = archive.root.clone();
+    let before = archive.shards();
     archive.run("head -c 20KB /dev/urandom >archive/parts/ab");
     archive = archive.added(1);
     let after = archive.shards();

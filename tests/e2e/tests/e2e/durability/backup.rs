@@ -71,7 +71,8 @@ fn rows(backup: &str) -> serde_json::Value {
 fn a_restored_backup_gives_exactly_the_same_state() {
     let lab = Lab::new();
     lab.import(0);
-    let (before, info) = (lab.done(&["export"]), lab.done(&["crdt", "info"]));
+    let before = lab.done(&["export"]);
+    let info = lab.done(&["crdt", "info"]);
     let first = lab.path("first");
     lab.done(&["backup", &first]);
     lab.import(PINS);
@@ -99,7 +100,8 @@ fn a_restored_backup_gives_exactly_the_same_state() {
 fn a_restored_raft_peer_forms_a_new_cluster() {
     let lab = Lab::with_consensus("raft");
     lab.import(0);
-    let (before, backup) = (lab.done(&["export"]), lab.path("backup"));
+    let before = lab.done(&["export"]);
+    let backup = lab.path("backup");
     lab.done(&["backup", &backup]);
     lab.import(PINS);
     let restored = lab.state(&["restore", "--force", &backup]);
@@ -116,7 +118,8 @@ fn a_restored_raft_peer_forms_a_new_cluster() {
 fn a_bad_backup_changes_nothing() {
     let lab = Lab::new();
     lab.import(0);
-    let (backup, before) = (lab.path("backup"), lab.done(&["export"]));
+    let backup = lab.path("backup");
+    let before = lab.done(&["export"]);
     lab.done(&["backup", &backup]);
     assert!(lab.failed(&["backup", &backup]).contains("is not empty"));
     let file = Path::new(&backup).join("rows");
@@ -162,7 +165,8 @@ enum Moment {
 #[test]
 fn a_killed_restore_leaves_the_old_or_the_new_state_and_the_log_says_which() {
     let lab = Lab::new();
-    let [one, other] = [lab.path("one"), lab.path("other")];
+    let one = lab.path("one");
+    let other = lab.path("other");
     lab.import(0);
     lab.done(&["backup", &one]);
     let new = lab.done(&["export"]);
@@ -174,7 +178,8 @@ fn a_killed_restore_leaves_the_old_or_the_new_state_and_the_log_says_which() {
 #[test]
 fn a_killed_import_leaves_the_old_or_the_new_state_and_the_log_says_which() {
     let lab = Lab::new();
-    let [one, other] = [lab.path("one"), lab.path("other")];
+    let one = lab.path("one");
+    let other = lab.path("other");
     lab.import(0);
     let new = lab.done(&["export"]);
     fs::write(&one, &new).unwrap();
@@ -187,7 +192,8 @@ fn a_killed_import_leaves_the_old_or_the_new_state_and_the_log_says_which() {
 /// the command's name in the log; the command `back` restores the old state.
 fn killed(lab: &Lab, name: &str, command: [&str; 2], back: [&str; 2], new: &str) {
     let old = lab.done(&["export"]);
-    let (mut interrupted, mut complete) = (0, 0);
+    let mut interrupted = 0;
+    let mut complete = 0;
     let moments = [0, 5, 30].map(|ms| Moment::Building(Duration::from_millis(ms)));
     let mut is_new = false;
     for moment in moments.into_iter().chain([Moment::Flipped, Moment::Built]) {
@@ -198,8 +204,8 @@ fn killed(lab: &Lab, name: &str, command: [&str; 2], back: [&str; 2], new: &str)
 
         let output = lab.state(&["export"]);
         assert!(output.status.success(), "{moment:?}: {output:?}");
-        let (pins, logged) =
-            (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
+        let pins = String::from_utf8(output.stdout).unwrap();
+        let logged = String::from_utf8(output.stderr).unwrap();
         is_new = pins == new;
         if is_new {
             complete += 1;
@@ -253,7 +259,8 @@ fn a_killed_backup_is_complete_or_refused_and_the_state_is_unchanged() {
     let lab = Lab::new();
     lab.import(0);
     let pins = lab.done(&["export"]);
-    let (mut whole, mut unfinished) = (0, 0);
+    let mut whole = 0;
+    let mut unfinished = 0;
     for (number, ms) in [0, 1, 2, 4, 8, 16, 2_000].into_iter().enumerate() {
         let backup = lab.path(&format!("backup-{number}"));
         let rows = Path::new(&backup).join("rows");

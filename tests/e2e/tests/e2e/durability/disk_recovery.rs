@@ -167,7 +167,8 @@ fn content_of_a_dead_peer_is_kept_however_it_has_come() {
     fleet.members[0].limit = LIMIT;
     fleet.add_peer(Node, &[&OFTEN[..], &[(DISKS, disk)]].concat()).unwrap();
     let cids = fleet.add(3, 1, &[2]);
-    let ([uploaded, removed, moved], dead) = ([0, 1, 2].map(|at| &cids[at]), fleet.id(2).to_owned());
+    let [uploaded, removed, moved] = [0, 1, 2].map(|at| &cids[at]);
+    let dead = fleet.id(2).to_owned();
     fleet.until_whole("");
     let peer = &mut fleet.members[0];
     peer.peer.set_variable(DISKS, &format!("blocks,{disk}"));

@@ -19,7 +19,8 @@ async fn without_a_limit_the_node_leaves_room_on_the_disk() {
 async fn the_node_goes_on_after_somebody_else_has_filled_the_disk() {
     let disk = SmallDisk::mount(104).unwrap();
     let node = open(disk.folder());
-    let (kept, garbage) = (file(1, 500), file(2, 500));
+    let kept = file(1, 500);
+    let garbage = file(2, 500);
     kept.add(&node).await.unwrap();
     garbage.add(&node).await.unwrap();
     node.unpin(garbage.root).await.unwrap();
@@ -37,7 +38,8 @@ async fn the_node_goes_on_after_somebody_else_has_filled_the_disk() {
 #[ignore = "needs root"]
 async fn small_puts_wait_in_the_log_also_across_a_restart() {
     let disk = SmallDisk::mount(104).unwrap();
-    let (node, file) = (open(disk.folder()), file(1, 9));
+    let node = open(disk.folder());
+    let file = file(1, 9);
     put(&node, &file.blocks).await.unwrap();
     disk.fill(0).unwrap();
     pin(&node, file.root, PinDepth::RECURSIVE).await.unwrap_err();

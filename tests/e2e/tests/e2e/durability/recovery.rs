@@ -202,7 +202,8 @@ fn nodes_recover_from_a_content_backup_a_lost_index_and_an_old_mistake() {
     offline(&mut fleet.members[1], "rm -r peer; mv saved peer");
     carry_on(&mut fleet);
 
-    let (cid, secret) = (fleet.files.keys().next().unwrap(), fleet.secret());
+    let cid = fleet.files.keys().next().unwrap();
+    let secret = fleet.secret();
     let from_spare_folder = format!(
         "ctl pin rm --wait {cid}; mkdir spare; cd spare; CLUSTER_SECRET={secret} service init --ipfs embedded
         service state restore --force ../cluster.age; service state export | grep {cid} | ctl pin add --from -"
@@ -226,7 +227,8 @@ fn a_used_kubo_is_no_lost_state_but_a_lost_folder_is_until_the_operator_accepts_
     offline(&mut fleet.members[0], "mv peer lost; mkdir peer; cp -p lost/identity.json lost/service.* peer");
     fleet.members[0].until_offers(1).unwrap();
     fleet.add(1, 1, &[0]);
-    let (secret, peer) = (fleet.secret().to_owned(), &mut fleet.members[0]);
+    let secret = fleet.secret().to_owned();
+    let peer = &mut fleet.members[0];
     until_ok(peer, "service doctor | grep trust-pinset");
     assert!(offline(peer, "service state export").contains("has lost"));
     assert_lost_beside_visitor(peer, &secret);
@@ -266,8 +268,8 @@ fn a_content_backup_names_what_it_lacks_and_is_restored_under_a_new_identity() {
 #[ignore = "needs faketime"]
 fn an_expiry_that_comes_back_is_postponed_or_announced() {
     let mut peer = TestPeer::start(Node, &[]).unwrap();
-    let (token, add) =
-        (tenant(&peer, "acme", ""), "head -c 9K /dev/urandom | ctl add -Q --wait --expire-in 1h -");
+    let token = tenant(&peer, "acme", "");
+    let add = "head -c 9K /dev/urandom | ctl add -Q --wait --expire-in 1h -";
     let [own, tenants] = ["", &token].map(|token| script_of(&peer, token, add).ok());
     let keep = format!("ctl pin edit --no-status --expire-in never {own}");
     script(&peer, &format!("ctl backup cluster.age; service state export | grep {own} >pins.json; {keep}"))
@@ -317,7 +319,8 @@ fn peers_that_restore_one_backup_write_the_same_blocks() {
 fn the_only_copy_of_denied_content_holds_up_a_drain() {
     let mut fleet =
         Cluster::start("crdt", &[Node, Kubo], &[WATCHFUL[0], ("CLUSTER_IPFSHTTP_PINTIMEOUT", "3s")]).unwrap();
-    let (holder, id) = (&mut fleet.members[1], "$(ctl id | head -n 1 | cut -d ' ' -f 1)");
+    let holder = &mut fleet.members[1];
+    let id = "$(ctl id | head -n 1 | cut -d ' ' -f 1)";
     let kubo = holder.ipfs.kubo.as_mut().unwrap();
     let lists = kubo.repo_path().join("denylists");
     fs::create_dir(&lists).unwrap();
@@ -370,7 +373,8 @@ fn a_data_disk_outlives_the_rest_of_its_machine() {
 
     let mut new = Cluster::start("crdt", &[Node], &disks).unwrap();
     new.files = old.files.clone();
-    let (peer, secret) = (&mut new.members[0], old.secret());
+    let peer = &mut new.members[0];
+    let secret = old.secret();
     offline(peer, &format!("rm {}/cluster-disk", disks[1].1));
     assert_lost(peer);
     until_ok(peer, "ctl ipfs gc --local");

@@ -19,7 +19,8 @@ const SMALL: (&str, &str) = ("CLUSTER_EMBEDDED_STORAGEMAX", "200MiB");
 
 /// Adds a file, and returns its CID and its bytes.
 fn add(peer: &TestPeer, seed: u64, length: usize) -> (String, Vec<u8>) {
-    let (path, bytes) = (peer.path(&format!("file-{seed}")), random_bytes(seed << 32, length));
+    let path = peer.path(&format!("file-{seed}"));
+    let bytes = random_bytes(seed << 32, length);
     fs::write(&path, &bytes).unwrap();
     let cid = peer.add(&path, &["--allocations", peer.peer.id()]).unwrap();
     peer.until_pinned(&cid).unwrap();
@@ -41,7 +42,8 @@ fn until_collected(peer: &TestPeer) {
 
 /// Returns a shell beside `peer`, with the variables of the guide.
 fn shell(peer: &TestPeer) -> Machine {
-    let (programs, folder) = (Programs::build().unwrap(), peer.path("bin"));
+    let programs = Programs::build().unwrap();
+    let folder = peer.path("bin");
     fs::create_dir(&folder).unwrap();
     lay_out_programs(&folder, &programs.service, &programs.ctl, None).unwrap();
     let mut machine = Machine::new(&peer.path("work"), &folder, peer.peer.rest()).unwrap();
@@ -59,8 +61,10 @@ fn run(machine: &Machine, text: &str) {
 /// Backs up a peer while content is added, unpinned and collected, destroys it, and restores it.
 fn follow_the_guide(peer: &mut TestPeer, is_alone: bool) -> Machine {
     let kept: Vec<_> = (0..3).map(|seed| add(peer, seed, 2 << 20)).collect();
-    let (mut section, mut machine) = (Section::read(GUIDE, "A peer with its content").unwrap(), shell(peer));
-    let (is_done, rounds) = (AtomicBool::new(false), AtomicU64::new(0));
+    let mut section = Section::read(GUIDE, "A peer with its content").unwrap();
+    let mut machine = shell(peer);
+    let is_done = AtomicBool::new(false);
+    let rounds = AtomicU64::new(0);
     let backup = section.next("ipfs backup").unwrap();
     std::thread::scope(|threads| {
         threads.spawn(|| {
@@ -83,7 +87,8 @@ fn follow_the_guide(peer: &mut TestPeer, is_alone: bool) -> Machine {
     fs::remove_dir_all(peer.peer.base()).unwrap();
 
     machine.run(&section.next("cp -Rp").unwrap()).unwrap();
-    let (restore, mut start) = (section.next("state restore").unwrap(), section.next("daemon").unwrap());
+    let restore = section.next("state restore").unwrap();
+    let mut start = section.next("daemon").unwrap();
     let trust = section.next("trust-pinset").unwrap();
     section.end().unwrap();
     if is_alone {
@@ -128,7 +133,8 @@ fn a_running_peer_is_backed_up_and_restored_into_its_cluster() {
 #[test]
 fn an_index_from_before_an_add_loses_nothing_and_empty_files_are_not_needed() {
     let mut peer = TestPeer::start(Holder::Node, &[SMALL]).unwrap();
-    let (first, machine) = (add(&peer, 1, 8000), shell(&peer));
+    let first = add(&peer, 1, 8000);
+    let machine = shell(&peer);
     peer.peer.stop().unwrap();
     run(&machine, "cp -R blocks/index older");
     peer.peer.start().unwrap();
@@ -146,7 +152,8 @@ fn an_index_from_before_an_add_loses_nothing_and_empty_files_are_not_needed() {
 #[test]
 fn an_index_from_before_a_pin_of_stored_content_loses_nothing() {
     let mut peer = TestPeer::start(Holder::Node, &[]).unwrap();
-    let (file, machine) = (add(&peer, 1, 600_000), shell(&peer));
+    let file = add(&peer, 1, 600_000);
+    let machine = shell(&peer);
     peer.ctl(&["pin", "rm", "--wait", &file.0]).unwrap();
     peer.peer.stop().unwrap();
     run(&machine, "cp -R blocks/index older");
@@ -181,7 +188,8 @@ fn without_index_and_pinset_nothing_is_collected_until_the_operator_says_so() {
 #[test]
 fn a_deleted_index_needs_no_operator_but_an_older_store_frees_nothing() {
     let mut peer = TestPeer::start(Holder::Node, &[]).unwrap();
-    let (removed, machine) = (add(&peer, 1, 8000), shell(&peer));
+    let removed = add(&peer, 1, 8000);
+    let machine = shell(&peer);
     peer.ctl(&["pin", "rm", "--wait", &removed.0]).unwrap();
     peer.peer.stop().unwrap();
     run(&machine, "cp -R store older; rm -r blocks/index");
@@ -225,7 +233,8 @@ fn a_peer_that_is_full_of_garbage_keeps_it_and_offers_its_space() {
         &[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB"), ("CLUSTER_DISK_METRICTTL", "1s")],
     )
     .unwrap();
-    let (older, newer) = (add(&peer, 1, 5 << 20), add(&peer, 2, 6 << 20));
+    let older = add(&peer, 1, 5 << 20);
+    let newer = add(&peer, 2, 6 << 20);
     add(&peer, 4, 44 << 20);
     for (cid, _) in [&older, &newer] {
         peer.ctl(&["pin", "rm", "--wait", cid]).unwrap();

@@ -108,7 +108,8 @@ fn assert_doctor_names(peer: &TestPeer, path: &str) {
 #[test]
 #[ignore = "needs root, bindfs"]
 fn an_unplugged_disk_is_named_fetched_again_and_replaced() {
-    let ((mut disk, path), [port]) = (mount(), free_ports().unwrap());
+    let (mut disk, path) = mount();
+    let [port] = free_ports().unwrap();
     let mut fleet = three_peers(&[
         (DISKS, &format!("{path},blocks")),
         SHORT_GRACE,
@@ -148,7 +149,8 @@ fn an_unplugged_disk_is_named_fetched_again_and_replaced() {
 #[test]
 #[ignore = "needs root, bindfs"]
 fn without_room_the_pins_of_an_unplugged_disk_move() {
-    let [(mut disk, large), (_kept, small)] = [mount(), mount()];
+    let (mut disk, large) = mount();
+    let (_kept, small) = mount();
     let mut fleet = three_peers(&[(DISKS, &format!("{large}=64MB,{small}=16MB")), SHORT_GRACE]);
     add(&mut fleet, 10 * MIB, 2);
     disk.unplug().unwrap();
@@ -172,7 +174,8 @@ fn the_pins_of_a_peer_that_has_lost_all_its_disks_move() {
 #[test]
 #[ignore = "needs root, bindfs"]
 fn a_disk_that_hangs_spares_the_other_and_comes_back_whole() {
-    let [(disk, path), (_other, other)] = [mount(), mount()];
+    let (disk, path) = mount();
+    let (_other, other) = mount();
     let mut fleet = three_peers(&[(DISKS, &format!("{path},{other}")), SHORT_TIMEOUT]);
     let [only_here, on_other, copied] =
         [(1, 1), (3, 1), (1, 2)].map(|(size, factor)| add(&mut fleet, size * MIB, factor));

@@ -50,7 +50,8 @@ pub(crate) fn volunteer(source: &str, limit: usize) -> (Running, Follower<()>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_keeps_its_share_while_its_disk_is_late() {
-    let (host, mut follower) = (TestPeer::start(Node, &[]).unwrap(), Follower::alone().unwrap());
+    let host = TestPeer::start(Node, &[]).unwrap();
+    let mut follower = Follower::alone().unwrap();
     let [disk, away] = ["disk", "away"].map(|name| host.path(name));
     follower.set_variable("CLUSTER_EMBEDDED_DISKS", disk.to_str().unwrap());
     let _running = follower
@@ -119,8 +120,8 @@ async fn a_follower_with_kubo_keeps_to_its_limit_and_is_flagged_for_blocks_that_
     let bytes = || large().iter().filter_map(|file| Some(file.metadata().ok()?.len())).sum::<u64>();
     let mut running = follower.start(&[NAME, "run", "--init", &open(&host), "--storage-max=2MB"]).unwrap();
     host.until("it has joined", || Ok(shares(&host) == [0])).unwrap();
-    let (seed, mut cids) =
-        (Seed::of_peer(&listing(&host).followers[0].peer.as_str().parse().unwrap()), Vec::new());
+    let seed = Seed::of_peer(&listing(&host).followers[0].peer.as_str().parse().unwrap());
+    let mut cids = Vec::new();
     for round in 0..3 {
         cids.extend(add(&host, round * 10..(round + 1) * 10, SIZE, ""));
         cids.sort_by_cached_key(|cid| seed.rank(Seed::of_pin(&PinKey::from_cid(&cid.parse().unwrap()))));
@@ -201,7 +202,8 @@ fn opening_takes_trust_and_allocations_from_followers_but_not_their_tokens() {
     fleet.members[0].until_offers(2).unwrap();
     let cids = fleet.add(3, 1, &[1]);
     fleet.until_whole("");
-    let (host, follower) = (&fleet.members[0], &fleet.members[1]);
+    let host = &fleet.members[0];
+    let follower = &fleet.members[1];
     let doctor = || String::from_utf8(host.peer.command(&["doctor"]).unwrap().stdout).unwrap();
     assert!(doctor().contains("trusts everybody"));
     assert_eq!(health(host).unwrap().on_untrusted_peers, 3);
@@ -233,8 +235,10 @@ fn opening_takes_trust_and_allocations_from_followers_but_not_their_tokens() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_token_is_taken_for_a_name_and_a_lone_follower_says_so() {
-    let (mut host, follower) = (TestPeer::start(Node, &[]).unwrap(), Follower::alone().unwrap());
-    let (token, of_member) = (open(&host), host.ctl(&["peers", "invite"]).unwrap());
+    let mut host = TestPeer::start(Node, &[]).unwrap();
+    let follower = Follower::alone().unwrap();
+    let token = open(&host);
+    let of_member = host.ctl(&["peers", "invite"]).unwrap();
     for (given, cause) in [(&token[..80], "damaged"), (&token[3..], "no invitation"), (&of_member, "--join")]
     {
         let said = follower.refused(&[NAME, "init", given]).await.unwrap();

@@ -19,7 +19,8 @@ async fn disagreement_on_trust_topic_and_secret_is_logged() {
 #[tokio::test]
 async fn both_sides_log_one_sided_trust_and_different_secrets() {
     let cluster = start_with(Program::Ours, ("CLUSTER_CRDT_TRUSTEDPEERS", ""));
-    let (distrusts, trusts) = (&cluster.members[0], &cluster.members[1]);
+    let distrusts = &cluster.members[0];
+    let trusts = &cluster.members[1];
     let cid = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy";
     trusts.ctl(&["pin", "add", "--no-status", cid]).unwrap();
     assert_blames(&cluster, 1, NOT_TRUSTED).await;

@@ -54,8 +54,9 @@ fn assert_refused<T: std::fmt::Debug>(result: Result<T, ClientError>) {
 #[tokio::test]
 async fn a_follower_follows_refuses_writes_and_reports_only_itself() {
     let all = start(2, &[("CLUSTER_PINRECOVERINTERVAL", "1h")]).await;
-    let (pinned, failing, other) =
-        (made_up_cid(1).unwrap(), made_up_cid(2).unwrap(), made_up_cid(3).unwrap());
+    let pinned = made_up_cid(1).unwrap();
+    let failing = made_up_cid(2).unwrap();
+    let other = made_up_cid(3).unwrap();
     let error = Script { end: End::Error("no such luck".to_owned()), ..Script::default() };
     all.members[FOLLOWER].ipfs.script_for(Endpoint::PinAdd, failing, error);
     all.pin(0, &pinned, &PinOptions { name: "kept".to_owned(), ..PinOptions::default() }).await.unwrap();

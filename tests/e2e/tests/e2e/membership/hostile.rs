@@ -108,10 +108,12 @@ impl Honest {
     async fn assert_well(&self) {
         self.agree().await;
         let client = &self.cluster.members[0].client;
-        let (cid, deadline) = (made_up_cid(self.next_pin.get() - 1).unwrap(), Instant::now() + AGREE_LIMIT);
+        let cid = made_up_cid(self.next_pin.get() - 1).unwrap();
+        let deadline = Instant::now() + AGREE_LIMIT;
         loop {
             let seen = async {
-                let (mut ids, mut lines) = (Vec::new(), client.peers().await.unwrap());
+                let mut ids = Vec::new();
+                let mut lines = client.peers().await.unwrap();
                 while let Some(id) = lines.next().await {
                     ids.push(id.unwrap());
                 }

@@ -19,7 +19,8 @@ fn served(host: &TestPeer) -> u64 {
 }
 
 fn follow<D>(host: &TestPeer, follower: &Follower<D>, more: &[&str]) -> Running {
-    let (token, limit) = (open(host), format!("--storage-max={LIMIT}"));
+    let token = open(host);
+    let limit = format!("--storage-max={LIMIT}");
     follower.start(&[&[NAME, "run", "--init", &token, &limit], more].concat()).unwrap()
 }
 
@@ -31,10 +32,12 @@ async fn until_held<D>(follower: &Follower<D>, running: &mut Running, cid: &str)
 async fn follows_each_kind_of_version<D>(follower: Follower<D>, more: &[&str]) {
     let host = TestPeer::start(Node, &WATCHFUL).unwrap();
     mirror(&host);
-    let (mut old, mut running) = (next_version(&host, "--wait"), follow(&host, &follower, more));
+    let mut old = next_version(&host, "--wait");
+    let mut running = follow(&host, &follower, more);
     until_held(&follower, &mut running, &old).await;
     let before = served(&host);
-    let [update, replace] = ["ctl pin update $old $new", "ctl pin add --no-status $new"];
+    let update = "ctl pin update $old $new";
+    let replace = "ctl pin add --no-status $new";
     for day in [update, update, replace, replace] {
         let new = next_version(&host, "--no-pin");
         script(&host, &format!("old={old} new={new}; {day}; ctl pin rm --no-status $old")).ok();
@@ -65,7 +68,8 @@ async fn follows_each_kind_of_version<D>(follower: Follower<D>, more: &[&str]) {
 async fn stops_a_pin_that_shares_less_than_it_seems<D>(follower: Follower<D>, more: &[&str]) {
     let host = TestPeer::start(Node, &WATCHFUL).unwrap();
     mirror(&host);
-    let (first, mut running) = (next_version(&host, "--wait"), follow(&host, &follower, more));
+    let first = next_version(&host, "--wait");
+    let mut running = follow(&host, &follower, more);
     until_held(&follower, &mut running, &first).await;
     script(&host, "mv mirror first").ok();
     mirror(&host);
@@ -102,7 +106,8 @@ async fn a_wrong_estimate_does_not_lift_the_limit_with_kubo() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_updated_pin_stays_in_the_share() {
-    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), Follower::alone().unwrap());
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = Follower::alone().unwrap();
     let add =
         |options| script(&host, &format!("head -c 1000 /dev/urandom >file; ctl add -Q {options} file")).ok();
     let cids = [(); 12].map(|()| add(""));

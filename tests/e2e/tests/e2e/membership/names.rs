@@ -70,9 +70,11 @@ async fn a_domain_can_name_the_tcp_address_of_a_rest_api() {
         let output = ctl.args(["--host", DOMAIN, "--force-http", "id"]).output().await.unwrap();
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     };
-    let (direct, named) = (format!("/ip4/127.0.0.1/tcp/{port}"), format!("/dns4/localhost/tcp/{port}"));
+    let direct = format!("/ip4/127.0.0.1/tcp/{port}");
+    let named = format!("/dns4/localhost/tcp/{port}");
     names.set("_dnsaddr.more.example", [Record::Txt(format!("dnsaddr={direct}"))]);
-    let (dead, useless) = ("/ip4/127.0.0.1/tcp/1", "/ip4/127.0.0.1/udp/9094");
+    let dead = "/ip4/127.0.0.1/tcp/1";
+    let useless = "/ip4/127.0.0.1/udp/9094";
     for addresses in [&[&*direct][..], &[&named], &["/dnsaddr/more.example"], &[dead, &direct, useless]] {
         let said = id(addresses).await;
         assert!(said.contains(one.peer.id()), "{addresses:?}: {said}");

@@ -124,7 +124,8 @@ fn a_published_secret_is_refused_by_raft_and_trusted_by_no_new_folder() {
     host.peer.stop().unwrap();
     script(host, "service state convert --force raft").fails_with("followers close");
 
-    let (identity, file) = (host.peer.base().join("identity.json"), host.path("before.age"));
+    let identity = host.peer.base().join("identity.json");
+    let file = host.path("before.age");
     let restore = format!("service state restore --force --identity {identity:?} {file:?}");
     script(&restored, &format!("export CLUSTER_SECRET={published}; {restore}")).ok();
     intruder.peer.join(&[restored.peer.swarm_address()]);
@@ -161,6 +162,97 @@ fn a_peer_that_has_missed_a_rotation_trusts_no_new_holder_of_the_old_secret() {
     for member in [&*rotating, &*behind] {
         member.ctl(&["pin", "ls", &cid]).unwrap();
     }
+}
+
+#[test]
+fn a_rotation_is_refused_beside_a_silent_writer_that_may_still_run() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
+    let [rotating, _, silent] = &mut cluster.members[..] else { unreachable!() };
+    // The farewell of its first process says nothing of the second.
+    silent.peer.stop().and_then(|()| silent.peer.start()).unwrap();
+    add_reaches(silent, rotating);
+    let heard = |peer: &TestPeer| {
+        let pings = json(peer, "/monitor/metrics/ping");
+        pings
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|ping| ping["peer"] == silent.peer.id())
+            .map(|ping| ping["value"].clone())
+    };
+    rotating.until("it has the new ping", || Ok(heard(rotating) == heard(silent))).unwrap();
+    silent.peer.freeze(true).unwrap();
+    script(rotating, "ctl secret rotate").fails_with(silent.peer.id());
+    silent.peer.kill().unwrap();
+    script(rotating, "ctl secret rotate --force").ok();
+}
+
+#[test]
+fn one_of_two_writers_takes_a_replacement_that_knows_of_the_silent_one() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut replacement = cluster.make(Node, &WATCHFUL).unwrap();
+    let [staying, silent] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(staying, &format!("grep -q {} peer/trust.json", silent.peer.id()));
+    silent.peer.kill().unwrap();
+    staying.until_offers(1).unwrap();
+    replacement.peer.start().unwrap();
+    add_reaches(&replacement, staying);
+
+    for asked in [&*staying, &replacement] {
+        script(asked, "ctl secret rotate").fails_with(silent.peer.id());
+    }
+    staying.ctl(&["peers", "rm", "--forget", "--force", silent.peer.id()]).unwrap();
+    script(staying, "ctl secret rotate").ok();
+}
+
+#[test]
+fn a_peer_that_was_stopped_right_after_it_joined_trusts_no_new_holder_of_the_old_secret() {
+    let mut cluster = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
+    let [mut behind, mut thief] = [(); 2].map(|()| cluster.make(Node, &WATCHFUL).unwrap());
+    let rotating = &mut cluster.members[0];
+    let cid = script(rotating, "echo text | ctl add -Q -").ok();
+    behind.peer.start().unwrap();
+    until_ok(&behind, &format!("ctl pin ls {cid}"));
+    behind.peer.kill().unwrap();
+    script(rotating, "ctl secret rotate --force").ok();
+    rotating.peer.stop().and_then(|()| behind.peer.start()).unwrap();
+
+    thief.peer.join(&[behind.peer.swarm_address()]);
+    thief.peer.start().unwrap();
+    behind.until("it hears the thief", || Ok(reason(&behind, &thief) == "stranger")).unwrap();
+}
+
+#[test]
+fn a_farewell_lapses_when_contact_with_another_writer_is_lost() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
+    let [rotating, crashing, stopped] = &mut cluster.members[..] else { unreachable!() };
+    stopped.peer.stop().and_then(|()| crashing.peer.kill()).unwrap();
+    let rotate = || script(rotating, "ctl secret rotate");
+    until_ran(rotating, "the farewell has lapsed", rotate, |ran| ran.out.contains(stopped.peer.id()));
+}
+
+#[test]
+fn a_peer_that_has_stopped_waiting_makes_no_other_one_sure() {
+    let variables = [WATCHFUL[0], WATCHFUL[1], ("CLUSTER_CATCHUPTIMEOUT", "3s")];
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &variables).unwrap();
+    let [mut rotating, mut thief] = [(); 2].map(|()| cluster.make(Node, &WATCHFUL).unwrap());
+    let [first, second] = &mut cluster.members[..] else { unreachable!() };
+    add_reaches(first, second);
+    second.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
+    add_reaches(&rotating, first);
+    until_ok(first, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
+    first.peer.stop().unwrap();
+    script(&rotating, "ctl secret rotate --force").ok();
+    rotating.peer.stop().and_then(|()| first.peer.start()).unwrap();
+
+    // A collection is refused until the peer has stopped waiting.
+    until_ok(first, "ctl ipfs gc --local");
+    second.peer.start().unwrap();
+    add_reaches(first, second);
+    until_ok(second, "ctl ipfs gc --local");
+    thief.peer.join(&[second.peer.swarm_address()]);
+    thief.peer.start().unwrap();
+    second.until("it hears the thief", || Ok(reason(second, &thief) == "stranger")).unwrap();
 }
 
 #[test]
@@ -225,7 +317,8 @@ fn the_others_resync_from_a_restored_peer_with_a_new_identity() {
     let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
     let mut new = cluster.make(Node, &WATCHFUL).unwrap();
     let [lost, other] = &mut cluster.members[..] else { unreachable!() };
-    let (cid, file) = (add_reaches(lost, other), new.path("backup.age"));
+    let cid = add_reaches(lost, other);
+    let file = new.path("backup.age");
     new.peer.set_variable("CLUSTER_SECRET", &secret_in(&open(lost)));
     script(lost, &format!("ctl backup {file:?}")).ok();
     lost.peer.kill().and_then(|()| other.peer.stop()).unwrap();

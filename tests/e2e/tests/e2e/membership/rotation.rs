@@ -41,7 +41,9 @@ async fn peers_rotate_while_clients_work(consensus: &'static str) {
     let mut cluster = Cluster::start(consensus, &[Node; 3], &variables).unwrap();
     let old = cluster.secret().to_owned();
     cluster.members[2].peer.stop().unwrap();
-    let (first, second, is_done) = (&cluster.members[0], &cluster.members[1], AtomicBool::new(false));
+    let first = &cluster.members[0];
+    let second = &cluster.members[1];
+    let is_done = AtomicBool::new(false);
     first.until_offers(2).and_then(|()| second.until_offers(2)).unwrap();
     let rotated = thread::scope(|threads| {
         threads.spawn(|| {

@@ -190,7 +190,8 @@ async fn a_peer_that_may_have_missed_a_rotation_refuses_a_stranger_as_any_untrus
     cluster.members[0].peer.start().unwrap();
 
     let stranger = RawPeer::meet(cluster.secret(), cluster.members[0].peer.swarm_address()).await.unwrap();
-    let (cid, other) = (made_up_cid(7).unwrap(), id_bytes(cluster.id(1)));
+    let cid = made_up_cid(7).unwrap();
+    let other = id_bytes(cluster.id(1));
     for (row, method) in METHODS.iter().enumerate().filter(|(row, _)| TABLE[*row].1[0] == Refused) {
         let call = method.call(&cid, &other);
         let answer = stranger.call(RawPeer::CALLS, &call, method.streams).await.unwrap();

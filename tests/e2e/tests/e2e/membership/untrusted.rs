@@ -108,7 +108,8 @@ impl Scene {
                 let peer = metric.peer.to_string();
                 // Omit the timestamps, which change with every broadcast of a metric.
                 if ids.contains(&peer.as_str()) {
-                    let (value, weight) = (&metric.value, metric.weight);
+                    let value = &metric.value;
+                    let weight = metric.weight;
                     reported.metrics.push(format!("{name} {peer} {value} {weight} {}", metric.valid));
                 }
             }

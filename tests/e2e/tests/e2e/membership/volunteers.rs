@@ -26,8 +26,10 @@ fn beside_kubo() -> Follower<Kubo> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_without_a_limit_unpins_only_what_it_has_pinned() {
-    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
-    let (other, own) = (add(&host, "900"), add(&host, "900"));
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = beside_kubo();
+    let other = add(&host, "900");
+    let own = add(&host, "900");
     follower.ipfs.ipfs(&["add", host.path("file").to_str().unwrap()]).unwrap();
     let token = host.ctl(&["peers", "invite", "--follower"]).unwrap();
     let mut running = follower.start(&[NAME, "run", "--init", &token]).unwrap();
@@ -47,8 +49,10 @@ async fn a_follower_without_a_limit_unpins_only_what_it_has_pinned() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_leaves_a_pin_that_the_volunteer_has_made_later() {
-    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
-    let (other, own) = (add(&host, "900"), add(&host, "900"));
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = beside_kubo();
+    let other = add(&host, "900");
+    let own = add(&host, "900");
     let mut running = follower.start(&[NAME, "run", "--init", &open(&host)]).unwrap();
     follower.until_listed(&mut running, "both", |list| has(list, &own) && has(list, &other)).await.unwrap();
     follower.ipfs.ipfs(&["pin", "add", &own]).unwrap();
@@ -61,7 +65,8 @@ async fn a_follower_leaves_a_pin_that_the_volunteer_has_made_later() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_host_reads_its_own_content_from_a_volunteer_and_no_other() {
-    let (mut host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let mut host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = beside_kubo();
     let shared = add(&host, "600000");
     script(&host, "echo diary >private").ok();
     let private = follower.ipfs.ipfs(&["add", "-Q", host.path("private").to_str().unwrap()]).unwrap();
@@ -81,7 +86,8 @@ async fn the_host_reads_its_own_content_from_a_volunteer_and_no_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volunteer_passes_spot_checks_of_blocks_that_the_cluster_has_not_sent() {
-    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = beside_kubo();
     let cid = add(&host, "600000");
     follower.ipfs.ipfs(&["add", host.path("file").to_str().unwrap()]).unwrap();
     let mut running = follower.start(&[NAME, "run", "--init", &open(&host)]).unwrap();
@@ -91,9 +97,11 @@ async fn a_volunteer_passes_spot_checks_of_blocks_that_the_cluster_has_not_sent(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_takes_no_more_while_kubo_cannot_collect() {
-    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = beside_kubo();
     // A pin that lacks its block makes Kubo abort each collection.
-    let (blocks, text) = (follower.ipfs.repo_path().join("blocks"), "an-old-file");
+    let blocks = follower.ipfs.repo_path().join("blocks");
+    let text = "an-old-file";
     script(&host, &format!("echo {text} >old")).ok();
     follower.ipfs.ipfs(&["add", "--cid-version=0", host.path("old").to_str().unwrap()]).unwrap();
     script(&host, &format!("grep -rl {text} {blocks:?} | xargs rm")).ok();
@@ -108,7 +116,8 @@ async fn a_follower_takes_no_more_while_kubo_cannot_collect() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_collection_waits_for_a_slow_pin_and_takes_only_what_the_follower_gave_up() {
-    let (host, follower) = (TestPeer::start(Node, &WATCHFUL).unwrap(), beside_kubo());
+    let host = TestPeer::start(Node, &WATCHFUL).unwrap();
+    let follower = beside_kubo();
     script(&host, "echo unpinned >unpinned").ok();
     let unpinned =
         follower.ipfs.ipfs(&["add", "-Q", "--pin=false", host.path("unpinned").to_str().unwrap()]).unwrap();
@@ -141,7 +150,8 @@ async fn a_collection_waits_for_a_slow_pin_and_takes_only_what_the_follower_gave
 #[tokio::test(flavor = "multi_thread")]
 async fn a_share_leaves_denied_content_out() {
     let host = TestPeer::start(Node, &WATCHFUL).unwrap();
-    let (denied, token) = (add(&host, "900"), open(&host));
+    let denied = add(&host, "900");
+    let token = open(&host);
     host.ctl(&["deny", "add", "--reason=notice", &denied]).unwrap();
     let allowed = add(&host, "900");
     let (mut running, follower) = volunteer(&token, 1_000_000);
@@ -157,7 +167,8 @@ async fn a_share_leaves_denied_content_out() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_volunteer_follows_through_a_restore_a_closing_and_a_new_invitation() {
     let mut host = TestPeer::start(Node, &WATCHFUL).unwrap();
-    let (follower, token) = (Follower::alone().unwrap(), open(&host));
+    let follower = Follower::alone().unwrap();
+    let token = open(&host);
     follower.said(&[NAME, "init", "http://127.0.0.1:1/service.json"]).await.unwrap();
     follower.refused(&[NAME, "run", "--ipfs=embedded"]).await.unwrap();
     let mut running = follower.start(&[NAME, "run", "--init", &token, "--ipfs=embedded"]).unwrap();

@@ -86,13 +86,15 @@ fn moves_in(pins: usize) {
     let factors = [("CLUSTER_REPLICATIONFACTORMIN", "2"), ("CLUSTER_REPLICATIONFACTORMAX", "2")];
     let mut peer = TestPeer::start(Node, &factors).unwrap();
     peer.limit += Duration::from_millis(20 * pins as u64);
-    let (other, kubo) = (peer.add_peer(Node, &factors).unwrap(), filled_kubo(&peer, pins));
+    let other = peer.add_peer(Node, &factors).unwrap();
+    let kubo = filled_kubo(&peer, pins);
     // Kubo writes the files directly in `blocks` by itself, some seconds after its last change.
     let folder = || {
         run(&peer, "find kubo -regex 'kubo/blocks/[^/][^/][^/]+' -prune -o -type f -exec cksum {} + | sort")
     };
     let cluster = || run(&peer, "ctl pin ls | sort; ctl name ls | wc -l; cat peer/adopted-* || true");
-    let (before, empty) = (folder(), cluster());
+    let before = folder();
+    let empty = cluster();
 
     let trial = Ran::of(&mut adopt(&peer, &["--dry-run"])).ok();
     let needed: usize = trial.split_once(" bytes)").unwrap().0.rsplit('(').next().unwrap().parse().unwrap();

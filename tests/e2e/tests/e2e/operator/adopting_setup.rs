@@ -130,7 +130,8 @@ fn a_move_takes_settings_and_denylists_and_names_the_rest() {
     let mut peer = TestPeer::start(Holder::Kubo, &[]).unwrap();
     let kubo = peer.ipfs.kubo.as_ref().unwrap();
     kubo.ipfs(&["config", "--json", "Import.CidVersion", "1"]).unwrap();
-    let (folder, loose) = (kubo.repo_path(), kubo.add_random(1 << 20).unwrap());
+    let folder = kubo.repo_path();
+    let loose = kubo.add_random(1 << 20).unwrap();
     _ = kubo.ipfs(&["pin", "rm", &loose]);
     let bad = run(
         &peer,

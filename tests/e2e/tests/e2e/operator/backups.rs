@@ -48,7 +48,8 @@ fn read_back(peer: &TestPeer, token: &str, origin: &TestPeer) {
         "ipfs cat $(<cid) | cmp - report; ipfs files read /notes | cmp - notes; ctl pin ls | grep -c $(<cid)";
     until_prints(peer, token, &format!("cd {:?}; {text}", origin.path("")), "1");
     let address = fs::read_to_string(origin.path("address")).unwrap();
-    let (path, data) = (format!("{}/data", address.trim()), fs::read(origin.path("site/data")).unwrap());
+    let path = format!("{}/data", address.trim());
+    let data = fs::read(origin.path("site/data")).unwrap();
     peer.until("the name is served", || Ok(peer.get(&path, &[])?.body == data)).unwrap();
 }
 

@@ -18,7 +18,8 @@ use std::{
 
 /// Runs `script` in a shell, in which `"$@"` is the doctor of `peer` and `$BASE` its folder. Returns the failed checks.
 fn findings(peer: &TestPeer, script: &str) -> String {
-    let (mut shell, base) = (Command::new("unshare"), peer.peer.base());
+    let mut shell = Command::new("unshare");
+    let base = peer.peer.base();
     shell
         .args(["-rm", "sh", "-c", script, "sh"])
         .arg(Programs::build().unwrap().service)

@@ -20,7 +20,8 @@ fn an_edit_changes_only_what_is_given(consensus: &'static str) {
     options.name = "final".to_owned();
     let renamed = edited(&["--name", "final"]);
     assert_eq!((&renamed.options, renamed.allocations), (&options, before.allocations));
-    (options.replication_factor_min, options.replication_factor_max) = (2, 2);
+    options.replication_factor_min = 2;
+    options.replication_factor_max = 2;
     assert_eq!(edited(&["--replication", "2", "--wait"]).options, options);
     second.until_pinned(&cid).unwrap();
     first.until_pinned(&cid).unwrap();
@@ -73,7 +74,9 @@ fn an_edit_changes_only_what_is_given_with_raft() {
 fn filters_change_and_unpin_only_what_pin_ls_lists() {
     let peer = TestPeer::start(Node, &[]).unwrap();
     let add = |name, flags| script(&peer, &format!("echo {name} | ctl add -Q --name {name} {flags} -")).ok();
-    let [first, _, other] = [add("logs-a", ""), add("logs-b", ""), add("other", "--metadata tier=gold")];
+    let first = add("logs-a", "");
+    add("logs-b", "");
+    let other = add("other", "--metadata tier=gold");
     let run = |line: &str| script(&peer, &format!("ctl {line}"));
     let names = |filter: &str| run(&format!("pin ls {filter} | cut -d' ' -f3 | sort | xargs")).ok();
 

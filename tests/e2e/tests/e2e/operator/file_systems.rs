@@ -30,8 +30,8 @@ fn files_survive_a_crash_a_collection_and_the_loss_of_their_peer() {
     let second = first.add_peer(Node, &factors).unwrap();
     until_only(&second, &root);
     assert_eq!(run(&second, "", "ipfs files ls").ok(), "");
-    let (root, id) =
-        (run(&first, "", "ipfs files mkdir /b; ipfs files stat --hash /").ok(), first.peer.id().to_owned());
+    let root = run(&first, "", "ipfs files mkdir /b; ipfs files stat --hash /").ok();
+    let id = first.peer.id().to_owned();
     until_only(&second, &root);
     script(&second, &format!("ctl pin rm {root}")).fails_with("file system");
     script(&second, &format!("ctl files rm {id}")).fails_with("its peer runs");
@@ -141,7 +141,8 @@ fn a_drain_waits_for_the_last_change() {
 #[test]
 fn each_tenant_has_its_own_files_within_its_quota_and_scopes() {
     let peer = TestPeer::start(Node, &[]).unwrap();
-    let (ann, bob) = (tenant(&peer, "ann", "--max-bytes 10000 --max-pins 2"), tenant(&peer, "bob", ""));
+    let ann = tenant(&peer, "ann", "--max-bytes 10000 --max-pins 2");
+    let bob = tenant(&peer, "bob", "");
     let call = |token: &str, call: &str| answer(&peer, PROXY, token, &format!("POST /api/v0/files/{call}"));
     let write =
         |letter, path| run(&peer, &ann, &format!("printf %6000s {letter} | ipfs files write -e {path}"));

@@ -92,7 +92,8 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
     let follow = format!("ctl pin add --follow --every 1s --wait {address}");
 
     script(&second, &follow).fails_with("no valid record");
-    let (one, two) = (add("one"), TWO.to_owned());
+    let one = add("one");
+    let two = TWO.to_owned();
     assert_eq!(send(&first, &one, 5, 3600), 200);
     assert_eq!(page(&second, &address), "one");
     assert_ne!(send(&second, &two, 4, 3600), 200);
@@ -124,7 +125,8 @@ fn a_followed_name_moves_only_forward_and_only_to_whole_content() {
 
 #[test]
 fn an_older_record_does_not_move_a_followed_path() {
-    let (peer, author) = (TestPeer::start(Node, &[]).unwrap(), NameAuthor::default());
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let author = NameAuthor::default();
     let path = format!("/ipns/{}/file", author.name());
     let send = |text, sequence, seconds| {
         let cid = script(&peer, &format!("printf {text} >file; ctl add -Qw --no-pin file")).ok();
@@ -160,8 +162,10 @@ fn a_flood_of_records_displaces_none_and_the_operator_can_make_room() {
 
 #[test]
 fn a_suspension_or_a_lowered_quota_does_not_take_a_followed_name_down() {
-    let (peer, author) = (TestPeer::start(Node, &[]).unwrap(), NameAuthor::default());
-    let (address, acme) = (format!("/ipns/{}", author.name()), tenant(&peer, "acme", ""));
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let author = NameAuthor::default();
+    let address = format!("/ipns/{}", author.name());
+    let acme = tenant(&peer, "acme", "");
     let send = |text, sequence| {
         let cid = script(&peer, &format!("printf {text} >file; ctl add -Q --no-pin file")).ok();
         assert_eq!(put_record(&peer, &author.name(), &author.record(&cid, sequence, 3600).unwrap()), 200);

@@ -22,7 +22,8 @@ use std::{
 fn content_comes_back_through_a_peer_that_does_not_hold_it() {
     let holder = TestPeer::start(Kubo, &[]).unwrap();
     let other = holder.add_peer(Node, &[]).unwrap();
-    let (site, path) = (holder.path("site"), |name: &str| holder.path(name).to_str().unwrap().to_owned());
+    let site = holder.path("site");
+    let path = |name: &str| holder.path(name).to_str().unwrap().to_owned();
     fill_folder(&site).unwrap();
     fs::write(site.join("zeros"), vec![0; 9 << 20]).unwrap();
     std::os::unix::fs::symlink("large", site.join("link")).unwrap();
@@ -55,7 +56,8 @@ fn content_comes_back_through_a_peer_that_does_not_hold_it() {
 #[test]
 fn no_name_in_the_content_writes_outside_the_path() {
     let peer = TestPeer::start(Kubo, &[]).unwrap();
-    let (kubo, outside) = (peer.ipfs.kubo.as_ref().unwrap(), peer.path("outside"));
+    let kubo = peer.ipfs.kubo.as_ref().unwrap();
+    let outside = peer.path("outside");
     let store = |json: String| {
         fs::write(peer.path("node.json"), json).unwrap();
         kubo.ipfs(&["dag", "put", "--store-codec", "dag-pb", peer.path("node.json").to_str().unwrap()])
@@ -68,7 +70,8 @@ fn no_name_in_the_content_writes_outside_the_path() {
     fs::create_dir(&outside).unwrap();
     std::os::unix::fs::symlink(&outside, peer.path("link")).unwrap();
     let link = kubo.ipfs(&["add", "-Q", peer.path("link").to_str().unwrap()]).unwrap();
-    let (file, absolute) = ("bafkqaaa", outside.join("file"));
+    let file = "bafkqaaa";
+    let absolute = outside.join("file");
     let inner = folder(&[("file", file)]);
     for entries in [
         &[("../../outside/file", file)][..],
@@ -89,7 +92,8 @@ fn no_name_in_the_content_writes_outside_the_path() {
 
 #[test]
 fn a_wrong_block_is_noticed() {
-    let (listener, folder) = (TcpListener::bind("127.0.0.1:0").unwrap(), tempfile::tempdir().unwrap());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let host = format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().unwrap().port());
     std::thread::spawn(move || {
         for mut stream in listener.incoming().map(Result::unwrap) {
@@ -147,7 +151,8 @@ fn an_interrupted_download_leaves_nothing_behind() {
     let root = peer.rest("GET", &format!("/blocks/{cid}")).unwrap().body;
     // This server has the root, and never answers for another block.
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (host, asked) = (listener.local_addr().unwrap().to_string(), cid.clone());
+    let host = listener.local_addr().unwrap().to_string();
+    let asked = cid.clone();
     std::thread::spawn(move || {
         let mut waiting = Vec::new();
         for mut stream in listener.incoming().flatten() {

@@ -62,7 +62,8 @@ fn a_kubo_that_links_to_the_file_of_takedowns_follows_it() {
     assert!(run(&peer, "", &format!("ctl deny add {bad}")).err.contains("takedowns.deny"));
     run(&peer, "", &format!("ipfs cat {bad}")).fails_with("taken it down");
 
-    let (file, kubo) = (peer.peer.base().join("takedowns.deny"), peer.ipfs.kubo.as_mut().unwrap());
+    let file = peer.peer.base().join("takedowns.deny");
+    let kubo = peer.ipfs.kubo.as_mut().unwrap();
     let lists = kubo.repo_path().join("denylists");
     fs::create_dir(&lists).and_then(|()| symlink(file, lists.join("cluster.deny"))).unwrap();
     kubo.restart().unwrap();
@@ -105,7 +106,8 @@ fn content_that_never_arrived_is_told_from_lost_content_and_has_an_owner() {
     let listed = |peer: &TestPeer, flags: &str| {
         run(peer, "", &format!("ctl pin ls {flags} | sed 's/ .*Owners://'")).ok()
     };
-    let (awaited, report) = (format!("{NOWHERE} acme \"typo\""), format!("{kept} bolt \"Report.pdf\""));
+    let awaited = format!("{NOWHERE} acme \"typo\"");
+    let report = format!("{kept} bolt \"Report.pdf\"");
     for flags in ["--health never-arrived", "--tenant acme", "--search ACM", NOWHERE] {
         assert_eq!(listed(&peer, flags), awaited, "{flags}");
     }

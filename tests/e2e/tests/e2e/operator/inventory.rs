@@ -81,7 +81,10 @@ fn holder_for(kind: StateKind, procedure: Procedure) -> Holder {
 }
 
 fn check_column(scene: &mut Scene, holder: Holder) {
-    let (procedure, mut kept, mut named, mut texts) = (scene.procedure, Vec::new(), Vec::new(), Vec::new());
+    let procedure = scene.procedure;
+    let mut kept = Vec::new();
+    let mut named = Vec::new();
+    let mut texts = Vec::new();
     for kind in StateKind::ALL {
         let tried_on = holder_for(kind, procedure);
         match expected(kind, procedure) {

@@ -17,8 +17,8 @@ use std::{
 
 fn init(host: &TestPeer, name: &str, word: &str) -> anyhow::Result<Service> {
     let gateway = loopback(free_ports::<1>()?[0]);
-    let (arguments, variables) =
-        (["--ipfs", "embedded", "--join", word], [("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway)]);
+    let arguments = ["--ipfs", "embedded", "--join", word];
+    let variables = [("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway)];
     Service::init_with(
         &Programs::build()?.service,
         &arguments,
@@ -104,8 +104,8 @@ fn a_mail_that_is_pasted_at_the_prompt_is_read_to_its_end() {
     let keyboard = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
     grantpt(&keyboard).and_then(|()| unlockpt(&keyboard)).unwrap();
     let name = ptsname(&keyboard, Vec::new()).unwrap().into_string().unwrap();
-    let (mut keyboard, mut terminal) =
-        (File::from(keyboard), File::options().read(true).write(true).open(name).unwrap());
+    let mut keyboard = File::from(keyboard);
+    let mut terminal = File::options().read(true).write(true).open(name).unwrap();
     let mut init = Command::new(Programs::build().unwrap().service);
     init.arg("-c").arg(host.path("pasted")).args(["init", "--ipfs", "embedded", "--join", "-"]);
     let mut init =

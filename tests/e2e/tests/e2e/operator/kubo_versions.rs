@@ -123,7 +123,8 @@ async fn a_whole_life_with_go_ipfs_0_12() {
 #[ignore = "needs go-ipfs-0.12"]
 fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() {
     let [first, second] = start(Holder::GoIpfs0_12, &[("CLUSTER_IPFSHTTP_VERIFYINTERVAL", "2s")]);
-    let (film, daemon) = (add(&first, "film"), kubo(&second));
+    let film = add(&first, "film");
+    let daemon = kubo(&second);
     let name: Value = serde_json::from_str(
         &first.ctl(&["--enc=json", "publish", "site", &format!("/ipfs/{film}")]).unwrap(),
     )
@@ -158,7 +159,8 @@ fn go_ipfs_0_12_announces_names_gets_its_rot_mended_and_is_stopped_at_a_quota() 
     until_mended();
 
     // Without its last block, only the quota can end this fetch.
-    let (large, token) = (daemon.add_random(2 << 20).unwrap(), tenant(&second, "acme", "--max-bytes 1MiB"));
+    let large = daemon.add_random(2 << 20).unwrap();
+    let token = tenant(&second, "acme", "--max-bytes 1MiB");
     daemon.ipfs(&["block", "rm", daemon.ipfs(&["refs", &large]).unwrap().lines().last().unwrap()]).unwrap();
     script_of(&second, &token, &format!("ctl pin add --no-status {large}")).ok();
     until_prints(&second, &token, "ctl status | grep -o 'over the quota' | uniq", "over the quota");
@@ -177,7 +179,8 @@ fn old_commands_print_the_same_through_the_proxy() {
         )
     };
     for holder in [Holder::GoIpfs0_12, Holder::Kubo0_40] {
-        let (plain, beside) = (holder.start_kubo(None).unwrap(), TestPeer::start(holder, &[]).unwrap());
+        let plain = holder.start_kubo(None).unwrap();
+        let beside = TestPeer::start(holder, &[]).unwrap();
         // Otherwise go-ipfs 0.12 fails to publish.
         plain.connect(kubo(&beside)).unwrap();
         let printed = |api: &str| run(holder, api, include_str!("kubo_versions.sh")).ok();
@@ -195,7 +198,8 @@ fn old_commands_print_the_same_through_the_proxy() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_daemon_that_is_too_old_is_named_once_and_gets_uploads_after_its_upgrade() {
-    let (mock, message) = (MockKubo::start().await.unwrap(), "go-ipfs 0.11.0-rc1 is too old");
+    let mock = MockKubo::start().await.unwrap();
+    let message = "go-ipfs 0.11.0-rc1 is too old";
     mock.script(Endpoint::Version, Script::ending(End::Garbage(br#"{"Version":"0.11.0-rc1"}"#.to_vec())));
     let one = TestPeer::new("crdt", mock, &[]).unwrap().started().unwrap();
     one.until_logged(message).unwrap();

@@ -14,7 +14,8 @@ use std::{fs, process::Command};
 
 #[test]
 fn keys_go_from_kubo_to_the_cluster_and_back_in_both_formats() {
-    let (peer, kubo) = (TestPeer::start(Node, &[]).unwrap(), KuboBinary::find_or_build(None).unwrap());
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let kubo = KuboBinary::find_or_build(None).unwrap();
     let ipfs = |arguments: &str| {
         let output = Command::new(kubo.path())
             .env("IPFS_PATH", peer.path("kubo"))

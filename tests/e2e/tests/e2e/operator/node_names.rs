@@ -12,7 +12,8 @@ use serde_json::Value;
 
 #[test]
 fn kubos_command_line_prints_the_same() {
-    let (peer, binary) = (TestPeer::start(Node, &[]).unwrap(), KuboBinary::find_or_build(None).unwrap());
+    let peer = TestPeer::start(Node, &[]).unwrap();
+    let binary = KuboBinary::find_or_build(None).unwrap();
     let commands = include_str!("node_names.sh");
     let of_kubo = format!(
         r#"ipfs() {{ IPFS_PATH=kubo IPFS_TELEMETRY=off {:?} "$@"; }}

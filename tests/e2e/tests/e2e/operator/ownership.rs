@@ -54,7 +54,8 @@ fn with_each_consensus(test: impl Fn(TestPeer)) {
 fn a_reused_name_inherits_nothing_and_the_operator_shows_in_the_audit_log() {
     let peer = TestPeer::start(Node, &[]).unwrap();
     let old = tenant(&peer, "acme", "");
-    let (cid, root) = (upload(&peer, &old, "payroll", 100, "--name payroll"), mkdir(&peer, &old, "payroll"));
+    let cid = upload(&peer, &old, "payroll", 100, "--name payroll");
+    let root = mkdir(&peer, &old, "payroll");
     script(&peer, "ctl publish --tenant acme payroll ./payroll").ok();
     script_of(&peer, &old, "ctl audit | grep publish | grep 'by the operator'").ok();
     peer.ctl(&["tenant", "rm", "--force", "acme"]).unwrap();
@@ -98,7 +99,8 @@ fn dropped_versions_and_removed_tenants_are_listed_and_come_back() {
         .ok();
         script_of(&peer, &acme, &format!("ctl pin rm --no-status {unpinned}")).ok();
         assert!(script(&peer, "ctl pin ls --removed --tenant acme").ok().contains(&unpinned));
-        let (site, root) = (publish(&acme, "site"), mkdir(&peer, &acme, "folder"));
+        let site = publish(&acme, "site");
+        let root = mkdir(&peer, &acme, "folder");
         let names = "ctl name ls --tenant acme | cut -d '|' -f 1-2";
         let address = script(&peer, names).ok();
         script(&peer, "ctl tenant rm --force acme").ok();
@@ -140,7 +142,8 @@ fn edit_export_undo_and_billing_work_on_the_own_claim() {
         let expiry = pin_of(&peer, &shared)["expire_at"].clone();
         script_of(&peer, &acme, &format!("ctl pin add --wait {shared}")).ok();
         peer.ctl(&["pin", "edit", "--name", "renamed", &shared]).unwrap();
-        let (gone, passing) = (upload(&peer, &acme, "gone", 100, ""), mkdir(&peer, &acme, "one"));
+        let gone = upload(&peer, &acme, "gone", 100, "");
+        let passing = mkdir(&peer, &acme, "one");
         for (file, query) in [("export", "?at-once=true"), ("listing", "")] {
             std::fs::write(peer.path(file), peer.rest("GET", &format!("/allocations{query}")).unwrap().body)
                 .unwrap();
@@ -201,7 +204,8 @@ fn a_replaced_pin_stays_until_its_successor_is_complete() {
 #[test]
 fn a_direct_pin_stays_if_it_cannot_be_made_recursive() {
     let peer = TestPeer::start(Node, &[]).unwrap();
-    let (acme, cid) = (tenant(&peer, "acme", "--max-bytes 1000"), upload(&peer, "", "large", 600_000, ""));
+    let acme = tenant(&peer, "acme", "--max-bytes 1000");
+    let cid = upload(&peer, "", "large", 600_000, "");
     script_of(
         &peer,
         &acme,
@@ -228,7 +232,8 @@ fn a_new_replication_applies_to_existing_pins_and_mfs_gets_the_copies_that_it_ca
     let cheap = upload(&peer, &acme, "cheap", 100, "--replication 1");
     until_copies(&early, 2);
     peer.ctl(&["tenant", "edit", "acme", "--replication", "3"]).unwrap();
-    let (first, second) = (mkdir(&peer, &acme, "one"), mkdir(&peer, &acme, "two"));
+    let first = mkdir(&peer, &acme, "one");
+    let second = mkdir(&peer, &acme, "two");
     until_copies(&second, 2);
     until_gone(&peer, &first);
     peer.until("the factor is raised", || Ok(pin_of(&peer, &early)["replication_factor_max"] == 3)).unwrap();

@@ -21,7 +21,8 @@ fn init_protects_all_three_apis_and_the_doctor_names_each_open_one() {
     assert_eq!(open_doors(&half.peer), ["api.pinsvcapi", "api.ipfsproxy"]);
     assert!(half.peer.log_with("does not guard").contains("does not guard api.pinsvcapi and api.ipfsproxy"));
     let invite = || ctl(&half.peer, &["--basic-auth", "ann:word", "peers", "invite"]).ok();
-    let (program, users) = (Programs::build().unwrap().service, half.path("users"));
+    let program = Programs::build().unwrap().service;
+    let users = half.path("users");
 
     let mut init = std::process::Command::new(&program);
     let joined = Ran::of(init.arg("-c").arg(half.path("open")).args([

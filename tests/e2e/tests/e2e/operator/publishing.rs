@@ -164,7 +164,8 @@ fn publishing_the_same_site_again_applies_its_factors_and_replaces_a_dead_holder
         .add_peer(Node, &[("CLUSTER_MONITORPINGINTERVAL", "5s"), ("CLUSTER_DISK_METRICTTL", "10s")])
         .unwrap();
     script(&stays, &publish("one", "-r 1; ctl name edit blog -r 2; ctl publish blog public")).ok();
-    let (cid, dead) = (versions(&stays, "blog").remove(0).1, dies.peer.id().to_owned());
+    let cid = versions(&stays, "blog").remove(0).1;
+    let dead = dies.peer.id().to_owned();
     assert_eq!(json(&stays, &format!("/allocations/{cid}"))["replication_factor_min"], 2);
     drop(dies);
     let new = stays.add_peer(Node, &[]).unwrap();
@@ -246,7 +247,8 @@ fn the_commands_of_the_manual_work_and_a_build_job_can_do_nothing_else() {
 #[test]
 fn a_tenants_site_counts_against_its_quota_and_goes_with_it() {
     let mut peer = TestPeer::start(Kubo, &[("IPFS_NS_MAP", "acme.example:/ipfs/bafkqaaa")]).unwrap();
-    let (acme, other) = (tenant(&peer, "acme", "--max-bytes 250000"), tenant(&peer, "other", ""));
+    let acme = tenant(&peer, "acme", "--max-bytes 250000");
+    let other = tenant(&peer, "other", "");
     let version = |token, size| {
         script_of(&peer, token, &format!("head -c {size} /dev/urandom >file; ctl publish blog file"))
     };

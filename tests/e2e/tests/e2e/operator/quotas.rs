@@ -92,7 +92,8 @@ fn a_fetch_that_passes_the_quota_is_stopped(holder: Holder) {
         )
         .ok()
     };
-    let (small, large) = (add("200K"), add("12M"));
+    let small = add("200K");
+    let large = add("12M");
     for cid in [&small, &large] {
         assert_eq!(answer(&peer, PINNING, &token, &format!(r#"POST /pins {{"cid":"{cid}"}}"#)).0, 202);
     }
@@ -130,7 +131,8 @@ fn never_complete(source: &TestPeer) -> String {
 #[test]
 fn a_fetch_that_would_never_end_is_stopped_at_the_quota() {
     let peer = TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
-    let (token, source) = (tenant(&peer, "acme", "--max-bytes 1MiB"), peer.add_peer(Kubo, &[]).unwrap());
+    let token = tenant(&peer, "acme", "--max-bytes 1MiB");
+    let source = peer.add_peer(Kubo, &[]).unwrap();
     assert_eq!(answer(&peer, REST, &token, &format!("POST /pins/{}", never_complete(&source))).0, 200);
     until_charged(&peer, "acme", 0, 0);
     assert!(answer(&peer, REST, &token, "GET /pins").1.contains("over the quota"));
@@ -142,7 +144,8 @@ fn an_update_that_passes_the_quota_is_stopped_and_the_old_version_comes_back() {
         let peer = TestPeer::start_with_consensus(consensus, Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")])
             .unwrap();
         peer.until("tenants can be made", || Ok(peer.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
-        let (token, large) = (tenant(&peer, "acme", "--max-bytes 1MiB --max-pins 1"), never_complete(&peer));
+        let token = tenant(&peer, "acme", "--max-bytes 1MiB --max-pins 1");
+        let large = never_complete(&peer);
         let old =
             script_of(&peer, &token, "echo old >file; ctl add -Q --wait --raw-leaves --name site file").ok();
         let listed: serde_json::Value =
@@ -167,7 +170,8 @@ fn an_update_that_passes_the_quota_is_stopped_and_the_old_version_comes_back() {
 /// Nobody has the slow content, so each of its pins takes an hour.
 fn slow_pins_do_not_hold_up_the_pin_of_another(thousands: u64) {
     let mut peer = TestPeer::start(Kubo, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "1h")]).unwrap();
-    let (slow, quick) = (tenant(&peer, "slow", ""), tenant(&peer, "quick", ""));
+    let slow = tenant(&peer, "slow", "");
+    let quick = tenant(&peer, "quick", "");
     for first in (0..thousands).map(|thousand| 1000 * thousand) {
         let line = |number| format!("{{\"cid\":\"{}\"}}\n", made_up_cid(number).unwrap());
         let lines: String = (first..first + 1000).map(line).collect();
@@ -185,7 +189,8 @@ fn slow_pins_do_not_hold_up_the_pin_of_another(thousands: u64) {
         })
         .unwrap();
         for (whose, token) in [("another tenant", &quick[..]), ("the operator", "")] {
-            let (cid, began) = (peer.ipfs.kubo.as_ref().unwrap().add_random(1000).unwrap(), Instant::now());
+            let cid = peer.ipfs.kubo.as_ref().unwrap().add_random(1000).unwrap();
+            let began = Instant::now();
             script_of(&peer, token, &format!("ctl pin add --no-status {cid}")).ok();
             peer.until_pinned(&cid).unwrap();
             println!("a pin of {whose} has taken {:.1?}; after a restart: {is_restarted}", began.elapsed());
@@ -219,7 +224,8 @@ fn a_pin_by_cid_is_charged_its_distinct_blocks_and_the_metrics_show_that() {
             script(&peer, &format!("{file} >file; ctl add -Q --no-pin --raw-leaves --chunker size-1024 file"))
                 .ok()
         };
-        let (fetched, held) = (add("head -c 8K /dev/zero"), add("yes | head -c 4K"));
+        let fetched = add("head -c 8K /dev/zero");
+        let held = add("yes | head -c 4K");
         // The first is counted by its fetch. The second is pinned already, so its blocks are read.
         script(&peer, &format!("ctl pin add --wait {held}")).ok();
         let mut bytes = 0;
@@ -244,7 +250,8 @@ fn a_pin_by_cid_is_charged_its_distinct_blocks_and_the_metrics_show_that() {
 fn a_direct_pin_does_not_keep_what_nobody_is_charged_for() {
     for holder in [Node, Kubo] {
         let peer = TestPeer::start(holder, &[]).unwrap();
-        let (whole, root) = (tenant(&peer, "whole", ""), tenant(&peer, "root", "--max-bytes 1KB"));
+        let whole = tenant(&peer, "whole", "");
+        let root = tenant(&peer, "root", "--max-bytes 1KB");
         let cid = script_of(&peer, &whole, "head -c 800K /dev/urandom >file; ctl add -Q --wait file").ok();
         script_of(&peer, &root, &format!("ctl pin add --mode direct --wait {cid}")).ok();
         script_of(&peer, &whole, &format!("ctl pin rm --no-status {cid}")).ok();

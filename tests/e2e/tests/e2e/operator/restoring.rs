@@ -42,7 +42,8 @@ fn a_wild_script_is_undone(consensus: &'static str) {
     unpin(&small[0]);
     first.until("one is removed", || Ok(count(&first, &["--removed"]) == 1)).unwrap();
     let early: RemovedPin = serde_json::from_slice(&first.rest("GET", "/removed").unwrap().body).unwrap();
-    let (seconds, millis) = (early.removed_at.unix_seconds(), early.removed_at.subsec_nanos() / 1_000_000);
+    let seconds = early.removed_at.unix_seconds();
+    let millis = early.removed_at.subsec_nanos() / 1_000_000;
     let since = Timestamp::from(UnixMillis(seconds as u64 * 1000 + u64::from(millis) + 1)).to_string();
     small[1..].iter().chain([&cid]).for_each(unpin);
     holder.ctl(&["pin", "add", "--no-status", "--expire-in", "2s", "bafkqaaa"]).unwrap();

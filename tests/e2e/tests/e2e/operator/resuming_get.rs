@@ -113,7 +113,8 @@ fn a_repeated_download_moves_only_what_is_missing() {
 
 #[test]
 fn a_folder_that_exists_is_filled_by_a_repeated_download() {
-    let (site, words) = (Site::start(), |site: &Site| format!("-o got {}", site.tree));
+    let site = Site::start();
+    let words = |site: &Site| format!("-o got {}", site.tree);
     // Several entries come in parallel batches, so a cut connection may leave nothing that is whole.
     let late = site.run("mkdir out/got; ctl add -Q --no-pin --cid-version 1 --preserve-mode tree/b/ab");
     site.peer.until("it is denied", || Ok(site.peer.ctl(&["deny", "add", &late]).is_ok())).unwrap();
@@ -239,8 +240,8 @@ fn a_chain_costs_no_request_for_each_link() {
     holder.add(&peer.path("chain.car"), &only_there).unwrap();
     fs::create_dir(peer.path("out")).unwrap();
     let proxy = FaultyProxy::start(peer.peer.socket().unwrap());
-    let (site, words) =
-        (Site { peer, proxy, film: String::new(), tree: String::new() }, format!("--car -o got {chain}"));
+    let site = Site { peer, proxy, film: String::new(), tree: String::new() };
+    let words = format!("--car -o got {chain}");
     let requests = || {
         Ran::of(&mut site.command(&words)).ok();
         site.assert_got("chain.car");

@@ -10,7 +10,8 @@ const SECRET: &str = "victim";
 #[test]
 fn no_route_of_any_api_reaches_the_pins_of_another_tenant() {
     let peer = TestPeer::start(Kubo, &[]).unwrap();
-    let (victim, intruder) = (tenant(&peer, SECRET, ""), tenant(&peer, "intruder", ""));
+    let victim = tenant(&peer, SECRET, "");
+    let intruder = tenant(&peer, "intruder", "");
     let add = "echo kept >kept; echo gone >gone; ctl add -Q --name victim-pin --metadata victim=victim";
     let [kept, gone] = ["kept", "gone"].map(|file| script_of(&peer, &victim, &format!("{add} {file}")).ok());
     script_of(&peer, &victim, &format!("ctl pin rm {gone}")).ok();

@@ -13,7 +13,8 @@ fn tenants_share_a_cid(consensus: &'static str) {
     let first = TestPeer::start_with_consensus(consensus, Node, &[]).unwrap();
     let mut second = first.add_peer(Kubo, &[]).unwrap();
     first.until("tenants can be made", || Ok(first.ctl(&["tenant", "create", "probe"]).is_ok())).unwrap();
-    let (ann, bob) = (tenant(&first, "ann", "--replication 1"), tenant(&first, "bob", "--replication 2"));
+    let ann = tenant(&first, "ann", "--replication 1");
+    let bob = tenant(&first, "bob", "--replication 2");
     let add = |peer: &TestPeer, token: &str, name: &str| {
         script_of(
             peer,
@@ -29,7 +30,9 @@ fn tenants_share_a_cid(consensus: &'static str) {
     for peer in [&first, &second] {
         peer.until_pinned(&cid).unwrap();
         until_charged(peer, "bob", 1, 15);
-        let (hers, his, all) = (listed(peer, &ann), listed(peer, &bob), listed(peer, ""));
+        let hers = listed(peer, &ann);
+        let his = listed(peer, &bob);
+        let all = listed(peer, "");
         assert!(hers.contains("| hers |") && hers.contains("1--1"), "{hers}");
         assert!(his.contains("| his |") && his.contains("2--2"), "{his}");
         assert!(
@@ -109,7 +112,8 @@ fn tenants_share_a_cid_with_raft() {
 #[test]
 fn a_tenant_has_its_own_tokens_events_and_expiry() {
     let mut peer = TestPeer::start(Node, &[]).unwrap();
-    let (ann, bob) = (tenant(&peer, "ann", ""), tenant(&peer, "bob", ""));
+    let ann = tenant(&peer, "ann", "");
+    let bob = tenant(&peer, "bob", "");
     let made = script_of(&peer, &ann, "ctl token create --scope read,pin ci").ok();
     let ci = || script_of(&peer, &ann, "ctl token ls | grep ci").ok();
     assert!(ci().contains("Last used: never"), "{}", ci());
@@ -159,10 +163,8 @@ fn a_tenant_has_its_own_tokens_events_and_expiry() {
 fn ipfs_pin_remote_serves_two_tenants_with_one_cid() {
     let peer = TestPeer::start(Kubo, &[]).unwrap();
     let person = Daemon::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
-    let (url, cid) = (
-        format!("http://127.0.0.1:{}", port_in(&peer.peer, PINNING).unwrap()),
-        person.add_random(1000).unwrap(),
-    );
+    let url = format!("http://127.0.0.1:{}", port_in(&peer.peer, PINNING).unwrap());
+    let cid = person.add_random(1000).unwrap();
     let remote = |name: &str, arguments: &[&str]| {
         person.ipfs(&[&["pin", "remote"], arguments, &["--service", name]].concat())
     };

@@ -84,7 +84,8 @@ fn a_token_that_may_not_unpin_finds_no_other_road() {
     let token = create(&peer, "read,pin");
     let file = peer.path("file");
     fs::write(&file, "kept").unwrap();
-    let (cid, other) = (peer.add(&file, &[]).unwrap(), identity_cid("other").unwrap());
+    let cid = peer.add(&file, &[]).unwrap();
+    let other = identity_cid("other").unwrap();
     let before = peer.ctl(&["pin", "ls", &cid]).unwrap();
     let short = "replication=1&expire-in=1h";
     assert_eq!(send(&peer, REST, &token, &format!("POST /pins/{other}?{short}")).status, 200);
@@ -160,10 +161,8 @@ fn tokens_and_audit_span_the_cluster(consensus: &'static str) {
             Ok(first.ctl(&["token", "create", "--scope", "read", "probe"]).is_ok())
         })
         .unwrap();
-    let (token, brief) = (
-        create(&first, "pin,unpin"),
-        first.ctl(&["token", "create", "--scope", "read", "--expires", "1ms", "brief"]).unwrap(),
-    );
+    let token = create(&first, "pin,unpin");
+    let brief = first.ctl(&["token", "create", "--scope", "read", "--expires", "1ms", "brief"]).unwrap();
     assert_eq!(send(&second, REST, &token, "POST /pins/bafkqaaa?name=report").status, 200);
     ctl(&first.peer, &["token", "create", "--scope", "admin", "brief"]).fails_with("there is one named");
     assert_eq!(send(&second, REST, &brief, "GET /id").status, 401);

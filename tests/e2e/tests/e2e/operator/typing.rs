@@ -131,7 +131,8 @@ fn tables_name_peers_and_blame_a_dead_peer_only_for_its_own_pins() {
     let add = |name, flags| {
         script(&first, &format!("echo {name} | ctl add -Q --wait --name {name} {flags} -")).ok()
     };
-    let (own, both) = (add("own", "--replication 1 --allocations alpha"), add("both", "--replication 2"));
+    let own = add("own", "--replication 1 --allocations alpha");
+    let both = add("both", "--replication 2");
     second.peer.kill().unwrap();
     let row = |command: &str, cid: &str| {
         let table = script(&first, &format!("COLUMNS=100 CLUSTER_ENCODING=table ctl {command}")).ok();

@@ -1,11 +1,14 @@
 //! Nothing looks better than it is, and a healthy cluster raises no alarm (reference/copies.md#is-the-content-safe).
 
+use cluster_e2e::metrics::scrape;
 use cluster_e2e::operator::{
     PINNING, Ran, answer, ctl, script, script_of, script_with_ipfs, tenant, until_ok, until_ran,
 };
 use cluster_testkit::{
+    cids::made_up_cid,
     cluster::{Cluster, WATCHFUL},
     peer::{Holder::Node, TestPeer},
+    ports::{free_ports, loopback},
 };
 
 #[test]
@@ -67,4 +70,25 @@ fn steady_writes_to_a_file_system_raise_no_alarm() {
     until_ok(peer, "ctl health content");
     let write = "echo $round | ipfs files write --create --truncate /note";
     script_with_ipfs(peer, &format!("for round in $(seq 20); do {write}; ctl health content; done")).ok();
+}
+
+#[test]
+fn a_new_pin_that_has_lost_its_only_copy_does_not_count_as_arriving() {
+    let [port] = free_ports().unwrap();
+    let address = loopback(port);
+    let metrics = [("CLUSTER_METRICS_ENABLESTATS", "true"), ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &address)];
+    let mut peer = TestPeer::start(Node, &[&metrics[..], &WATCHFUL].concat()).unwrap();
+    script(&peer, "head -c 50K /dev/urandom | ctl add -Q --wait -").ok();
+    peer.peer.stop().unwrap();
+    script(&peer, "rm -r peer/blocks").ok();
+    peer.peer.start().unwrap();
+    let never_added = made_up_cid(1).unwrap().to_string();
+    peer.ctl(&["pin", "add", "--no-status", &never_added]).unwrap();
+
+    let are_told_apart = || {
+        let figures = scrape(port);
+        let pins = |name| figures.get(&format!("ipfscluster_content_pins_{name}")).copied();
+        Ok(pins("no_copy") == Some(2.0) && pins("arriving") == Some(1.0))
+    };
+    peer.until("only the pin that was never added is arriving", are_told_apart).unwrap();
 }

@@ -50,7 +50,8 @@ fn until_reported(peer: &TestPeer, cause: &str) {
 #[ignore = "needs namespaces, pebble, nginx"]
 fn an_issued_certificate_outlasts_failed_downloads_and_a_restart_and_is_renewed_when_the_authority_says() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
+    let pebble = Pebble::start(&network, 3600);
+    let ip = network.new_ip();
     let _front = front(&pebble);
     let window = |year| {
         let window = json!({"suggestedWindow": {"start": format!("{year}-01-01T00:00:00Z"), "end": format!("{year}-01-02T00:00:00Z")}});
@@ -83,7 +84,8 @@ fn an_issued_certificate_outlasts_failed_downloads_and_a_restart_and_is_renewed_
 #[ignore = "needs namespaces, pebble, nginx"]
 fn nothing_is_ordered_without_dns_or_before_retry_after() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (pebble, ip) = (Pebble::start(&network, 90 * 86400), network.new_ip());
+    let pebble = Pebble::start(&network, 90 * 86400);
+    let ip = network.new_ip();
     let _front = front(&pebble);
     fs::write(pebble.path("limited"), "").unwrap();
     let mut peer = peer_at(&network, None, &ip, &VARIABLES);
@@ -107,7 +109,8 @@ fn nothing_is_ordered_without_dns_or_before_retry_after() {
 #[ignore = "needs namespaces, pebble"]
 fn an_account_is_bound_to_an_external_one() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (key, ip) = (data_encoding::BASE64URL_NOPAD.encode(&[0xfb; 48]), network.new_ip());
+    let key = data_encoding::BASE64URL_NOPAD.encode(&[0xfb; 48]);
+    let ip = network.new_ip();
     let pebble = Pebble::start_with(&network, 3600, |config| {
         config["externalAccountBindingRequired"] = true.into();
         config["externalAccountMACKeys"] = json!({"customer": key});
@@ -128,9 +131,10 @@ fn an_account_is_bound_to_an_external_one() {
 #[ignore = "needs namespaces, pebble"]
 fn at_most_four_orders_run_at_once() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
-    let (names, command) =
-        (Vec::from_iter((0..9).map(|number| format!("*.{number}.{NAME}"))).join(","), pebble.dns_command());
+    let pebble = Pebble::start(&network, 3600);
+    let ip = network.new_ip();
+    let names = Vec::from_iter((0..9).map(|number| format!("*.{number}.{NAME}"))).join(",");
+    let command = pebble.dns_command();
     // Slow enough for unbounded orders to overlap.
     fs::write(
         &command,
@@ -146,7 +150,8 @@ fn at_most_four_orders_run_at_once() {
         &[("CLUSTER_HTTPS_DOMAINS", &names), ("CLUSTER_HTTPS_DNSCOMMAND", &command)],
     );
     peer.until("all are issued", || Ok(pebble.issued() >= 9)).unwrap();
-    let (calls, mut running) = (fs::read_to_string(pebble.path("calls")).unwrap(), 0);
+    let calls = fs::read_to_string(pebble.path("calls")).unwrap();
+    let mut running = 0;
     for call in calls.lines() {
         running += if call.starts_with("present") { 1 } else { -1 };
         assert!(running <= 4, "{calls}");

@@ -13,10 +13,13 @@ fn chromium_loads_a_site_by_web_socket_and_by_https() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
-    let (pebble, ip, name) = (Pebble::start(&network, 3600), network.new_ip(), "ipfs.example.org");
+    let pebble = Pebble::start(&network, 3600);
+    let ip = network.new_ip();
+    let name = "ipfs.example.org";
     pebble.point(name, &ip);
     let peer = peer_at(&network, None, &ip, &[("CLUSTER_HTTPS_DOMAINS", name)]);
-    let (site, large) = (peer.path("site"), random_bytes(1, 3 << 20));
+    let site = peer.path("site");
+    let large = random_bytes(1, 3 << 20);
     fs::create_dir(&site).unwrap();
     fs::write(site.join("index.html"), "<h1>Welcome</h1>").unwrap();
     fs::write(site.join("large"), &large).unwrap();

@@ -10,9 +10,10 @@ use cluster_e2e::{
 #[ignore = "needs namespaces"]
 fn names_travel_both_ways_and_visitors_get_content_of_strangers_only_if_allowed() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
-    let (stranger, server) = (network.stranger(), &network.servers[0]);
-    let (closed, open) =
-        (network.peer(None, &[]), network.peer(None, &[("CLUSTER_GATEWAY_FETCHFROMSTRANGERS", "true")]));
+    let stranger = network.stranger();
+    let server = &network.servers[0];
+    let closed = network.peer(None, &[]);
+    let open = network.peer(None, &[("CLUSTER_GATEWAY_FETCHFROMSTRANGERS", "true")]);
     let (folder, _) = provide_folder(&stranger);
     let name = stranger.ipfs(&["name", "publish", "-Q", &folder]).unwrap();
     // Once a peer has announced something, it knows the DHT.

@@ -22,10 +22,12 @@ fn wants(cids: impl Iterator<Item = Vec<u8>>) -> Vec<u8> {
 async fn strangers_cannot_stall_the_cluster() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICMAXCONNECTIONS", "32")]);
-    let (other, address) = (peer.add_peer(Holder::Node, &[]).unwrap(), public_address(&peer));
+    let other = peer.add_peer(Holder::Node, &[]).unwrap();
+    let address = public_address(&peer);
     let (file, _) = add(&peer, 1);
     let stored = file.parse::<Cid>().unwrap().to_bytes();
-    let (mut attacks, mut origins) = (JoinSet::new(), Vec::new());
+    let mut attacks = JoinSet::new();
+    let mut origins = Vec::new();
     for message in [
         wants((0..4000).map(missing_block)),
         // These ask for a block again and again, and none of them reads.

@@ -16,7 +16,8 @@ const OUTSIDE: &str = "198.51.100.254";
 
 /// Makes a machine whose programs run in a network namespace of their own, where they take the default ports.
 fn machine(pebble: &Pebble, number: u8) -> Machine {
-    let (home, programs) = (pebble.path(&format!("machine-{number}")), Programs::build().unwrap());
+    let home = pebble.path(&format!("machine-{number}"));
+    let programs = Programs::build().unwrap();
     let mut machine = Machine::new(&home, &home, &format!("/ip4/198.51.100.{number}/tcp/9094")).unwrap();
     run(&format!(
         "ip netns add m{number} && ip link add v{number} master lan up type veth peer name eth0 netns m{number} && \

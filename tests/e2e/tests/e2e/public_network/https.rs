@@ -60,7 +60,8 @@ fn secure_addresses(peer: &TestPeer) -> Vec<String> {
 #[ignore = "needs namespaces, pebble"]
 fn a_certificate_is_renewed_without_dropping_a_connection_also_after_an_outage() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (mut pebble, ip) = (Pebble::start(&network, 40), network.new_ip());
+    let mut pebble = Pebble::start(&network, 40);
+    let ip = network.new_ip();
     // Without a DHT, it must ask whoever is connected.
     let reader = network.kubo_with("client", |config| {
         config["Internal"]["Bitswap"]["BroadcastControl"]["Enable"] = false.into()
@@ -99,11 +100,12 @@ fn a_certificate_is_renewed_without_dropping_a_connection_also_after_an_outage()
 #[ignore = "needs namespaces, pebble"]
 fn names_addresses_and_wildcards_are_served_and_nothing_else_is_ordered() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
-    let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
+    let pebble = Pebble::start(&network, 3600);
+    let ip = network.new_ip();
     pebble.point(NAME, &ip);
     pebble.point("elsewhere.example.org", &network.new_ip());
-    let (domains, command) =
-        (format!("{NAME},{ip},*.ipfs.{NAME},elsewhere.example.org"), pebble.dns_command());
+    let domains = format!("{NAME},{ip},*.ipfs.{NAME},elsewhere.example.org");
+    let command = pebble.dns_command();
     let variables = [
         (DOMAINS, &*domains),
         ("CLUSTER_HTTPS_DNSCOMMAND", &command),
@@ -135,7 +137,8 @@ fn names_addresses_and_wildcards_are_served_and_nothing_else_is_ordered() {
     });
 
     // Kubo prefers HTTPS if a provider has it.
-    let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
+    let reader = network.stranger();
+    let (file, _) = add(&peer, 1);
     until("a server names the peer as provider", || network.providers(&file).contains(&public_id(&peer)));
     fetch(&reader, &file);
 
@@ -163,7 +166,8 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
-    let (mut pebble, ips) = (Pebble::start(&network, 3600), [(); 3].map(|()| network.new_ip()));
+    let mut pebble = Pebble::start(&network, 3600);
+    let ips = [(); 3].map(|()| network.new_ip());
     // The name leads only to the first, which cannot reach the authority.
     pebble.point(NAME, &ips[0]);
     pebble.point("second.example.org", &ips[1]);
@@ -222,7 +226,8 @@ fn peers_behind_one_name_share_the_certificate_and_the_challenge() {
 #[ignore = "needs namespaces, pebble"]
 fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bounded() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
+    let pebble = Pebble::start(&network, 3600);
+    let ip = network.new_ip();
     pebble.point(NAME, &ip);
     let own = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();
     let [cert, key] = ["cert", "key"].map(|name| pebble.path(name).display().to_string());
@@ -239,7 +244,8 @@ fn a_certificate_from_files_serves_a_peer_that_dials_it_and_strangers_stay_bound
             ("CLUSTER_GATEWAY_MAXCONNECTIONS", "1024"),
         ],
     );
-    let (other, (file, _)) = (network.peer(None, &[]), add(&peer, 1));
+    let other = network.peer(None, &[]);
+    let (file, _) = add(&peer, 1);
     other
         .rest("POST", &format!("/pins/{file}?origins=/dns/{NAME}/tcp/443/wss/p2p/{}", public_id(&peer)))
         .unwrap();

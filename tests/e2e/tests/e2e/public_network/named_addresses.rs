@@ -27,8 +27,8 @@ fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stran
     let gateway = kubo.gateway().unwrap().rsplit(':').next().unwrap().parse().unwrap();
 
     let ip = network.new_ip();
-    let ((tls, certificate), front) =
-        (crate::content::other_gateways::tls_for(&ip), TcpListener::bind((&*ip, 443)).unwrap());
+    let (tls, certificate) = crate::content::other_gateways::tls_for(&ip);
+    let front = TcpListener::bind((&*ip, 443)).unwrap();
     std::thread::spawn(move || {
         let tls = Arc::new(tls);
         let answer =
@@ -43,7 +43,8 @@ fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stran
     let trusted = tempfile::NamedTempFile::new().unwrap();
     fs::write(&trusted, certificate).unwrap();
 
-    let (trap, relay) = (TcpListener::bind("127.0.0.1:2222").unwrap(), Identity::random().id());
+    let trap = TcpListener::bind("127.0.0.1:2222").unwrap();
+    let relay = Identity::random().id();
     let provider =
         |address: &str| json!({"Schema": "peer", "ID": Identity::random().id(), "Addrs": [address]});
     let named = [
@@ -55,7 +56,8 @@ fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stran
         &format!("/ip6/{ip}/tcp/443/tls/http"),
     ];
     let router = FileServer::start(&json!({"Providers": named.map(provider)}).to_string()).unwrap();
-    let (url, trusted) = (router.url(""), trusted.path().to_str().unwrap());
+    let url = router.url("");
+    let trusted = trusted.path().to_str().unwrap();
     let peer = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICROUTERS", &url), ("SSL_CERT_FILE", trusted)]);
 
     let over_https = kubo.add_random(2 << 20).unwrap();
@@ -64,7 +66,8 @@ fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stran
     trap.set_nonblocking(true).unwrap();
     assert!(trap.accept().is_err());
 
-    let (alone, from_origin) = (network.peer(None, &[]), kubo.add_random(2 << 20).unwrap());
+    let alone = network.peer(None, &[]);
+    let from_origin = kubo.add_random(2 << 20).unwrap();
     assert_eq!(
         alone.rest("POST", &format!("/pins/{from_origin}?origins={}", address_of(&kubo))).unwrap().status,
         200
@@ -76,10 +79,11 @@ fn routers_http_providers_and_origins_are_used_but_no_private_address_of_a_stran
 #[ignore = "needs namespaces"]
 fn a_bootstrap_peer_is_reached_beside_silent_names_and_unreachable_ipv6_addresses() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
-    let (dht, runtime) = (MockDht::start(1, 0).unwrap(), tokio::runtime::Runtime::new().unwrap());
+    let dht = MockDht::start(1, 0).unwrap();
+    let runtime = tokio::runtime::Runtime::new().unwrap();
     network.own.resolve_by(NameServer::RESOLV_CONF).unwrap();
-    let (names, link) =
-        (runtime.block_on(NameServer::start()).unwrap(), |to: &str| Record::Txt(format!("dnsaddr={to}")));
+    let names = runtime.block_on(NameServer::start()).unwrap();
+    let link = |to: &str| Record::Txt(format!("dnsaddr={to}"));
     names.set(
         "_dnsaddr.all.example",
         ["/dnsaddr/a.example", "/dnsaddr/b.example", "/dnsaddr/c.example"].map(link),

@@ -17,7 +17,8 @@ const LIFETIME: Duration = Duration::from_secs(30);
 
 fn publish(peer: &TestPeer, text: &str) -> Value {
     fs::write(peer.path("page"), text).unwrap();
-    let (page, lifetime) = (peer.path("page"), format!("--lifetime={}s", LIFETIME.as_secs()));
+    let page = peer.path("page");
+    let lifetime = format!("--lifetime={}s", LIFETIME.as_secs());
     serde_json::from_str(
         &peer.ctl(&["--enc=json", "publish", "blog", page.to_str().unwrap(), &lifetime, "--ttl=1s"]).unwrap(),
     )
@@ -37,10 +38,8 @@ fn kubo_and_helia_resolve_a_name_also_when_its_peer_is_gone() {
         return;
     };
     let first = network.peer(None, &[]);
-    let (_second, stranger) = (
-        network.peer(Some(&first), &[]),
-        network.kubo_with("client", |config| config["Gateway"]["ExposeRoutingAPI"] = true.into()),
-    );
+    let _second = network.peer(Some(&first), &[]);
+    let stranger = network.kubo_with("client", |config| config["Gateway"]["ExposeRoutingAPI"] = true.into());
     let check = |name: &Value, text: &str| {
         until_read(&stranger, name, text);
         let mut helia = Command::new("node");
@@ -69,12 +68,14 @@ fn a_key_from_kubo_goes_on_and_a_peer_with_kubo_announces_it() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
-    let (old, own) = (network.stranger(), network.stranger());
+    let old = network.stranger();
+    let own = network.stranger();
     // The peer that takes the commands is not on the network.
     let peer = TestPeer::start(Holder::Node, &[]).unwrap();
     let _with_kubo =
         peer.add_peer(Holder::Kubo, &[("CLUSTER_IPFSHTTP_NODEMULTIADDRESS", own.api())]).unwrap();
-    let (cid, key) = (old.add_random(1000).unwrap(), peer.path("key").display().to_string());
+    let cid = old.add_random(1000).unwrap();
+    let key = peer.path("key").display().to_string();
     let address = format!("/ipns/{}", old.ipfs(&["key", "gen", "blog"]).unwrap());
     until("Kubo is on the network", || old.ipfs(&["routing", "provide", &cid]).is_ok());
     old.ipfs(&["name", "publish", "--key=blog", "--sequence=50", "--ttl=1s", &cid]).unwrap();
@@ -96,7 +97,8 @@ fn a_followed_record_stays_in_the_dht_without_its_author() {
     let Some(mut network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
-    let (author, mut peer) = (network.stranger(), network.peer(None, &[]));
+    let author = network.stranger();
+    let mut peer = network.peer(None, &[]);
     let cid = author.add_random(1000).unwrap();
     until("Kubo is on the network", || author.ipfs(&["routing", "provide", &cid]).is_ok());
     let address = format!("/ipns/{}", author.ipfs(&["name", "publish", "-Q", &cid]).unwrap());
@@ -120,7 +122,8 @@ fn a_domain_gets_its_certificate_without_a_restart() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else {
         return;
     };
-    let (pebble, ip) = (Pebble::start(&network, 3600), network.new_ip());
+    let pebble = Pebble::start(&network, 3600);
+    let ip = network.new_ip();
     pebble.point("ipfs.example.org", &ip);
     pebble.point("www.example.org", &ip);
     let front = peer_at(&network, None, &ip, &[("CLUSTER_HTTPS_DOMAINS", "ipfs.example.org")]);

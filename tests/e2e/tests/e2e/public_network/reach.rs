@@ -16,7 +16,8 @@ const LISTEN: &str = "CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS";
 fn a_peer_without_a_public_address_is_reached_through_a_relay() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else { return };
     let peer = network.peer(None, &[(LISTEN, "/ip4/127.0.0.1/tcp/4001")]);
-    let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
+    let reader = network.stranger();
+    let (file, _) = add(&peer, 1);
     until("a server names the peer as provider", || network.providers(&file).contains(&public_id(&peer)));
     assert!(public_address(&peer).contains("/p2p-circuit/"));
     fetch(&reader, &file);
@@ -43,7 +44,8 @@ fn autonat_finds_a_forwarded_port() {
     behind_router(&router, &forward);
     let peer = network.peer(None, &[(LISTEN, "/ip6/fd00::2/tcp/4002")]);
     until("the port is announced", || public_address(&peer).starts_with(&format!("/ip6/{router}/tcp/4002/")));
-    let (reader, (file, _)) = (network.stranger(), add(&peer, 1));
+    let reader = network.stranger();
+    let (file, _) = add(&peer, 1);
     reader.ipfs(&["swarm", "connect", &public_address(&peer)]).unwrap();
     fetch(&reader, &file);
 }
@@ -136,7 +138,8 @@ fn autonat_finds_a_firewall() {
 fn the_ports_that_a_router_maps_are_announced() {
     let Some(network) = ClosedNetwork::enter(TCP, 0) else { return };
     // The route leads to loopback, so the router's address, which must not be a reserved one, stays in the namespace.
-    let (inside, outside) = (Ipv4Addr::new(10, 9, 0, 1), Ipv4Addr::new(192, 175, 48, 7));
+    let inside = Ipv4Addr::new(10, 9, 0, 1);
+    let outside = Ipv4Addr::new(192, 175, 48, 7);
     run("ip addr add 10.9.0.1/24 dev lo");
     run("ip route add default via 10.9.0.1 dev lo");
     std::thread::spawn(move || home_router::run("pcp", inside, outside));

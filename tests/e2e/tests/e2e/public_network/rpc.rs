@@ -13,13 +13,15 @@ fn kubos_command_line_steers_the_public_host() {
     let Some(network) = ClosedNetwork::enter(TCP, 1) else {
         return;
     };
-    let (peer, stranger) = (network.peer(None, &[]), network.stranger());
+    let peer = network.peer(None, &[]);
+    let stranger = network.stranger();
     let run = |text: &str| {
         let output =
             Command::new("bash").args(["-c", &format!("{}\n{text} 2>&1", ipfs_function(&peer))]).output();
         String::from_utf8_lossy(&output.unwrap().stdout).trim().to_owned()
     };
-    let (id, address) = (public_id(&peer), address_of(&stranger));
+    let id = public_id(&peer);
+    let address = address_of(&stranger);
     let other = address.rsplit('/').next().unwrap();
     assert_eq!(run(&format!("ipfs swarm connect {address}")), format!("connect {other} success"));
     assert!(run("ipfs swarm peers").lines().any(|line| line == address), "{}", run("ipfs swarm peers"));

@@ -14,7 +14,8 @@ fn a_root_is_sharded_from_a_stranger_and_another_reads_it() {
     let capacity = [("CLUSTER_EMBEDDED_STORAGEMAX", "1GB")];
     let first = network.peer(None, &capacity);
     let others = [(); 2].map(|()| network.peer(Some(&first), &capacity));
-    let (source, content) = (network.stranger(), random_bytes(1, 3 << 20));
+    let source = network.stranger();
+    let content = random_bytes(1, 3 << 20);
     fs::write(first.path("film"), &content).unwrap();
     let root = source.ipfs(&["add", "-Q", first.path("film").to_str().unwrap()]).unwrap().trim().to_owned();
     provide(&source, &root);
@@ -27,7 +28,8 @@ fn a_root_is_sharded_from_a_stranger_and_another_reads_it() {
     drop(source);
     assert!(others.iter().chain([&first]).all(|peer| peer.own_blocks(&root).is_err()));
 
-    let (reader, got) = (network.stranger(), first.path("got"));
+    let reader = network.stranger();
+    let got = first.path("got");
     // Kubo repeats a search that has found nobody only after a minute.
     let blocks = script_with_ipfs(&first, &format!("ipfs refs {root}")).ok();
     for block in blocks.lines().chain([&*root]) {

@@ -56,11 +56,11 @@ async fn one_peer_is_the_whole_network_for_kubos_and_other_clusters() {
     let Some(mut network) = ClosedNetwork::enter(TCP, 0) else { return };
     let mut server = network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICDHTSERVER", "true")]);
     network.bootstrap = vec![public_address(&server)];
-    let (other, hidden) = (
-        network.peer(None, &[]),
-        network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/4001")]),
-    );
-    let (reader, holder) = (network.stranger(), network.stranger());
+    let other = network.peer(None, &[]);
+    let hidden =
+        network.peer(None, &[("CLUSTER_EMBEDDED_PUBLICLISTENMULTIADDRESS", "/ip4/127.0.0.1/tcp/4001")]);
+    let reader = network.stranger();
+    let holder = network.stranger();
     let files =
         [(&server, 1), (&other, 2), (&hidden, 3)].map(|(peer, seed)| (add(peer, seed).0, public_id(peer)));
     let finds = |(file, id): &(String, String)| {

@@ -25,7 +25,8 @@ fn file(name: &str) -> PathBuf {
 /// `data/ipfs-cluster` in `folder`.
 fn script(mut shell: Command, folder: &Path) -> Command {
     let programs = Programs::build().unwrap();
-    let (tools, system) = (folder.join("tools"), std::env::var("PATH").unwrap());
+    let tools = folder.join("tools");
+    let system = std::env::var("PATH").unwrap();
     let path = format!("{}:{}:{system}", tools.display(), programs.service.parent().unwrap().display());
     shell.arg(file("entrypoint.sh")).env("PATH", path).env("IPFS_CLUSTER_PATH", base(folder));
     // `init` looks whether a Kubo answers.
@@ -85,7 +86,8 @@ fn the_start_script_initialises_the_peer_once_and_execs_it() {
     assert_eq!(run(folder.path(), &ports, &["daemon --upgrade --no-trust"]), first);
 
     // The volume that was mounted at /data is now mounted at /data/ipfs-cluster.
-    let (data, volume) = (folder.path().join("data"), folder.path().join("volume"));
+    let data = folder.path().join("data");
+    let volume = folder.path().join("volume");
     fs::rename(&data, &volume).unwrap();
     fs::create_dir(&data).unwrap();
     fs::rename(&volume, base(folder.path())).unwrap();

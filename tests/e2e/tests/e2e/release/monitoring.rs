@@ -49,7 +49,8 @@ fn prometheus_scrapes_real_peers() {
     let folder = tempfile::tempdir().unwrap();
     // One cluster of three embedded nodes. Another has Raft, and one peer whose Kubo is down and that gets no certificate.
     let mut embedded = start("crdt", ["--ipfs", "embedded"], &[1, 2, 3]);
-    let (third, first) = (embedded.members.pop(), &embedded.members[0]);
+    let third = embedded.members.pop();
+    let first = &embedded.members[0];
     let _alone = start("raft", ["--domain", "ipfs.example.org"], &[4]);
 
     let job = |name: &str, numbers: &[u16]| {
@@ -118,7 +119,8 @@ fn start(consensus: &'static str, init: [&'static str; 2], numbers: &[u16]) -> C
     let mut cluster = Cluster::new(&variables).unwrap().consensus(consensus);
     cluster.template.init.extend(init);
     for number in numbers {
-        let ([gateway], metrics) = (free_ports().unwrap().map(loopback), loopback(METRICS + number));
+        let [gateway] = free_ports().unwrap().map(loopback);
+        let metrics = loopback(METRICS + number);
         let listen = [
             ("CLUSTER_GATEWAY_LISTENMULTIADDRESS", &*gateway),
             ("CLUSTER_METRICS_PROMETHEUSENDPOINT", &*metrics),

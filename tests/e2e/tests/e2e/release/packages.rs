@@ -37,8 +37,8 @@ fn the_archive_is_complete_and_the_package_runs_a_peer() {
     }
     let written = output(package_release(stripped.path(), out.path()).arg("--fast"));
     let [archive, deb, sums] = Vec::from_iter(written.lines())[..] else { panic!("{written}") };
-    let version = fs::read_to_string(source("cluster-service/suite-version")).unwrap();
-    assert!(archive.contains(&format!("/ipfs-cluster-rs-{}-", version.trim())), "{archive}");
+    let version = env!("CARGO_PKG_VERSION");
+    assert!(archive.contains(&format!("/ipfs-cluster-rs-{version}-")), "{archive}");
     assert_eq!(fs::read_dir(&out).unwrap().count(), 3);
     let checked = output(Command::new("sha256sum").args(["--check", sums]).current_dir(&out));
     assert_eq!(checked.matches(": OK").count(), 2);

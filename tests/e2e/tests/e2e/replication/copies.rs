@@ -143,7 +143,8 @@ fn kubo_unpins_a_moved_pin_only_when_the_other_kubo_has_it() {
     let second = first.add_peer(Holder::Kubo, &[]).unwrap();
     let (cid, blocks) = put(&first, 3, 2 * MIB);
     first.until_offers(2).unwrap();
-    let (from, to) = (first.ipfs.kubo.as_ref().unwrap(), second.ipfs.kubo.as_ref().unwrap());
+    let from = first.ipfs.kubo.as_ref().unwrap();
+    let to = second.ipfs.kubo.as_ref().unwrap();
     to.pause().unwrap();
     pin(&first, &cid, &["--replication", "2"]);
     pin(&first, &cid, &["--replication", "1", "--allocations", second.peer.id()]);
@@ -231,7 +232,8 @@ fn two_peers_that_are_removed_together_do_not_vouch_for_each_other() {
 
 fn shared_blocks_outlast_replacements(consensus: &'static str, holder: Holder) {
     let peer = TestPeer::start_with_consensus(consensus, holder, &[]).unwrap();
-    let (site, laptop) = (peer.path("site"), Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap());
+    let site = peer.path("site");
+    let laptop = Kubo::start(&KuboBinary::find_or_build(None).unwrap()).unwrap();
     fs::create_dir(&site).unwrap();
     fs::write(site.join("film"), random_bytes(8, 2 * MIB)).unwrap();
     let film = laptop.add(&site.join("film")).unwrap();
@@ -245,7 +247,8 @@ fn shared_blocks_outlast_replacements(consensus: &'static str, holder: Holder) {
     let blocks = peer.own_blocks(&film).unwrap();
 
     // Nobody in the cluster has the new versions.
-    let (second, third) = (version("two"), version("three"));
+    let second = version("two");
+    let third = version("three");
     let port = port_in(&peer.peer, "CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS").unwrap();
     let body = json!({ "cid": second, "meta": { "version": "2" } }).to_string();
     let replaced =
@@ -347,7 +350,8 @@ fn a_kubo_that_still_lists_its_pins_but_has_no_blocks_is_noticed() {
 #[test]
 fn a_kubo_from_a_backup_has_its_content_and_the_peer_knows_what_it_lacks() {
     let mut peer = TestPeer::start(Holder::Kubo, &[]).unwrap();
-    let (backup, (early, blocks)) = (peer.path("backup"), put(&peer, 20, MIB));
+    let backup = peer.path("backup");
+    let (early, blocks) = put(&peer, 20, MIB);
     let kubo = with_fixed_ports(&mut peer);
     kubo.stop().unwrap();
     assert!(Command::new("cp").arg("-Rp").arg(kubo.repo_path()).arg(&backup).status().unwrap().success());

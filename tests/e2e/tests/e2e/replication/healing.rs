@@ -21,7 +21,8 @@ fn four_peers(environment: &[(&str, &str)]) -> [TestPeer; 4] {
 #[test]
 fn a_burst_of_adds_is_spread_before_the_next_metric() {
     let peers = four_peers(&[("CLUSTER_EMBEDDED_STORAGEMAX", "64MiB"), ("CLUSTER_DISK_METRICTTL", "1h")]);
-    let (through, mut holders) = (&peers[0], String::new());
+    let through = &peers[0];
+    let mut holders = String::new();
     let file = through.path("file");
     for number in 0..12 {
         fs::write(&file, random_bytes(number, MIB)).unwrap();

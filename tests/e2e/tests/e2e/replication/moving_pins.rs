@@ -19,7 +19,8 @@ fn allocate(count: usize, holders: &[&Service]) {
     let ids = Vec::from_iter(holders.iter().map(|peer| peer.id()));
     let line = |number: &usize| {
         // The last copy is read before the other goes, and the mock has no blocks.
-        let (cid, factor) = (identity_cid(&number.to_string()).unwrap().to_string(), ids.len());
+        let cid = identity_cid(&number.to_string()).unwrap().to_string();
+        let factor = ids.len();
         let change = json!({
             "cid": cid, "replication_factor_min": factor, "replication_factor_max": factor, "user_allocations": ids
         });

@@ -112,7 +112,8 @@ fn run(consensus: &'static str, second: Holder, rounds: usize) {
     let mut user =
         User { peers: Peers::start(consensus, second), ledger: Ledger::default(), dice: Dice::new(seed) };
     user.fill_small_peers();
-    let (mut succeeded, mut return_at) = (0, 0);
+    let mut succeeded = 0;
+    let mut return_at = 0;
     for round in 0..rounds {
         let mut left = ROUND.to_vec();
         for number in round * ROUND.len()..(round + 1) * ROUND.len() {
@@ -180,7 +181,8 @@ impl User {
             }
             Act::ChangeFactor => {
                 let (cid, ..) = self.pick_pinned()?;
-                let (factors, wanted) = (self.factors(), self.wanted_peer());
+                let factors = self.factors();
+                let wanted = self.wanted_peer();
                 self.pin(&cid, &[factors], &["--allocations", &wanted])
             }
             Act::UpAndDown => {
@@ -284,7 +286,8 @@ impl User {
     }
 
     fn add_anywhere(&mut self, bytes: Vec<u8>) -> Result<()> {
-        let ((min, max), wanted) = (self.factors(), self.wanted_peer());
+        let (min, max) = self.factors();
+        let wanted = self.wanted_peer();
         let options = ["--rmin", &min.to_string(), "--rmax", &max.to_string(), "--allocations", &wanted];
         self.add(bytes, min, &options).map(drop)
     }

@@ -51,7 +51,8 @@ fn a_silent_peer_is_not_known_to_be_safe_and_unsent_pins_are_collected() {
     let batching =
         [("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE", "500"), ("CLUSTER_CRDT_BATCHING_MAXBATCHAGE", "1h")];
     let mut fleet = Cluster::start("crdt", &[Node, Node], &[&BRISK[..], &batching].concat()).unwrap();
-    let (leaving, file) = (fleet.id(1).to_owned(), fleet.members[1].path("file"));
+    let leaving = fleet.id(1).to_owned();
+    let file = fleet.members[1].path("file");
     std::fs::write(&file, "before the drain").unwrap();
     let before = fleet.members[1].add(&file, &[]).unwrap();
     assert!(fleet.ctl(&["peers", "drain", "--wait", &leaving]).contains("safe to switch off"));
@@ -70,8 +71,8 @@ fn a_silent_peer_is_not_known_to_be_safe_and_unsent_pins_are_collected() {
 #[test]
 fn a_pin_that_only_the_daemon_has_holds_up_a_drain_until_it_is_pinned_again() {
     let mut fleet = Cluster::start("crdt", &[Node, Kubo], &BRISK).unwrap();
-    let (leaving, stray) =
-        (fleet.id(1).to_owned(), fleet.members[1].ipfs.kubo.as_ref().unwrap().add_random(1000).unwrap());
+    let leaving = fleet.id(1).to_owned();
+    let stray = fleet.members[1].ipfs.kubo.as_ref().unwrap().add_random(1000).unwrap();
     fleet.members[1].ipfs.kubo.as_ref().unwrap().ipfs(&["pin", "add", &stray]).unwrap();
     fleet.add(1, 1, &[1]);
     fleet.ctl(&["peers", "drain", &leaving]);
@@ -182,8 +183,8 @@ fn a_surplus_copy_heals_a_pin_that_a_rename_has_given_back_to_a_removed_peer() {
 #[test]
 fn importing_the_first_file_again_brings_a_removed_pin_back() {
     let mut fleet = Cluster::start("crdt", &[Node], &BRISK).unwrap();
-    let (cid, file) =
-        (fleet.add(1, -1, &[]).remove(0), fleet.members[0].path("pins.json").display().to_string());
+    let cid = fleet.add(1, -1, &[]).remove(0);
+    let file = fleet.members[0].path("pins.json").display().to_string();
     let import = |peer: &mut TestPeer| {
         peer.peer.run(&["state", "import", "--force", &file]).and_then(|_| peer.peer.start()).unwrap();
     };

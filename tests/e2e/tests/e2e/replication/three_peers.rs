@@ -34,7 +34,8 @@ async fn pins_and_unpins_reach_all_peers(consensus: &'static str, holders: [Hold
     let cluster = Cluster::new(&[]).unwrap().consensus(consensus).network(network);
     let cluster = cluster.with_members(holders).unwrap();
     cluster.until_all_see(3).await.unwrap();
-    let (file, content) = (cluster.members[0].path("file"), random_bytes(1, 2 << 20));
+    let file = cluster.members[0].path("file");
+    let content = random_bytes(1, 2 << 20);
     std::fs::write(&file, &content).unwrap();
     let text = cluster.members[0].add(&file, &["--no-pin"]).unwrap();
     let cid = text.parse().unwrap();

@@ -60,7 +60,8 @@ async fn idle_strangers_do_not_keep_honest_peers_out() {
 #[tokio::test]
 async fn streams_of_one_peer_are_bounded_and_others_are_served() {
     let victim = Host::with(config(), OnStream::Hold).await;
-    let (greedy, honest) = (Host::start(config()).await, Host::start(config()).await);
+    let greedy = Host::start(config()).await;
+    let honest = Host::start(config()).await;
     greedy.meet(&victim).await;
     honest.meet(&victim).await;
     for _ in 0..30 {
@@ -96,7 +97,8 @@ async fn dial_with_one_key(victim: PeerId, address: Multiaddr, times: usize, ope
         .unwrap()
         .with_swarm_config(|config| config.with_idle_connection_timeout(LIMIT))
         .build();
-    let (mut dialled, mut pending) = (0, 0);
+    let mut dialled = 0;
+    let mut pending = 0;
     loop {
         // Dial a few at a time, to stay below the limit on pending handshakes.
         while dialled < times && pending < 8 {
@@ -106,7 +108,8 @@ async fn dial_with_one_key(victim: PeerId, address: Multiaddr, times: usize, ope
                 .allocate_new_port()
                 .build();
             swarm.dial(options).unwrap();
-            (dialled, pending) = (dialled + 1, pending + 1);
+            dialled += 1;
+            pending += 1;
         }
         match swarm.select_next_some().await {
             SwarmEvent::ConnectionEstablished { .. } => {

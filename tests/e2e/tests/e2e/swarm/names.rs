@@ -35,7 +35,8 @@ async fn a_name_is_looked_up_again_after_it_led_nowhere() {
     };
     network.resolve_by(NameServer::RESOLV_CONF).unwrap();
     let names = NameServer::start().await.unwrap();
-    let (a, b) = (Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
     let place: Multiaddr = format!("/dns4/b.example/tcp/{}", b.port()).parse().unwrap();
     names.set("b.example", [Record::A(Ipv4Addr::new(127, 0, 0, 9))]);
     a.swarm.connect(b.id(), vec![place.clone()]).await.unwrap_err();
@@ -51,7 +52,9 @@ async fn name_servers_may_come_later_and_change() {
     };
     let names = NameServer::start().await.unwrap();
     names.set("b.example", [Record::A(Ipv4Addr::LOCALHOST)]);
-    let (a, b, c) = (Host::start(config()).await, Host::start(config()).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(config()).await;
+    let c = Host::start(config()).await;
     let place = |host: &Host| vec![format!("/dns4/b.example/tcp/{}", host.port()).parse().unwrap()];
     a.swarm.connect(b.id(), place(&b)).await.unwrap_err();
     network.resolve_by(NameServer::RESOLV_CONF).unwrap();
@@ -66,7 +69,8 @@ async fn name_servers_may_come_later_and_change() {
 async fn a_configured_domain_leads_to_its_peers_also_when_they_move() {
     let Some(network) = OwnNetwork::enter().unwrap() else { return };
     let names = NameServer::start().await.unwrap();
-    let (moving, resting) = (config(), Host::start(config()).await);
+    let moving = config();
+    let resting = Host::start(config()).await;
     let first = Host::start(moving.clone()).await;
     let mut settings = config();
     settings.peer_addresses = vec![domain()];
@@ -118,7 +122,8 @@ async fn a_domain_names_several_peers_through_other_domains_and_by_any_transport
     let names = NameServer::start().await.unwrap();
     let mut sockets = config();
     sockets.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().unwrap()];
-    let (plain, sockets) = (Host::start(config()).await, Host::start(sockets).await);
+    let plain = Host::start(config()).await;
+    let sockets = Host::start(sockets).await;
     // Two domains refer to each other. The lookup must still terminate.
     let there = Record::Txt(format!("dnsaddr=/dnsaddr/more.example/p2p/{}", sockets.id()));
     names.set(RECORDS, naming(&[&plain]).into_iter().chain([there, Record::Txt("v=spf1 -all".to_owned())]));

@@ -69,7 +69,8 @@ async fn frames_that_are_too_long_or_come_twice_cost_the_stream() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_that_sends_requests_and_never_reads_is_stopped_and_others_are_served() {
     let members = Members::new();
-    let (victim, honest) = (Peer::serving(&members).await, Peer::start().await);
+    let victim = Peer::serving(&members).await;
+    let honest = Peer::start().await;
     honest.meet(&victim).await;
     let (host, _tasks) = raw_host(&victim).await;
     let (_, mut unread) = host.open(victim.id, &LOG).await.unwrap();

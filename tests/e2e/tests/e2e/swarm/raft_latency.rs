@@ -27,13 +27,16 @@ fn median(mut all: Vec<Duration>) -> Duration {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn heartbeats_do_not_wait_for_parts_of_snapshots() {
     let members = Members::new();
-    let (leader, member) = (Peer::start().await, Peer::serving(&members).await);
+    let leader = Peer::start().await;
+    let member = Peer::serving(&members).await;
     leader.meet(&member).await;
-    let (calls, id) = (leader.swarm.raft_calls(), member.id);
+    let calls = leader.swarm.raft_calls();
+    let id = member.id;
     let done = Arc::new(AtomicBool::new(false));
     let parts: Vec<_> = (0..PARTS)
         .map(|_| {
-            let (calls, done) = (calls.clone(), done.clone());
+            let calls = calls.clone();
+            let done = done.clone();
             tokio::spawn(async move {
                 let mut took = Vec::new();
                 while !done.load(Ordering::Relaxed) {
@@ -49,7 +52,8 @@ async fn heartbeats_do_not_wait_for_parts_of_snapshots() {
         .collect();
     eventually("the peer has what it takes", || members.waiting.load(Ordering::Relaxed) == PARTS / 2).await;
     let answering = tokio::spawn({
-        let (members, done) = (members.clone(), done.clone());
+        let members = members.clone();
+        let done = done.clone();
         async move {
             while !done.load(Ordering::Relaxed) {
                 tokio::time::sleep(Duration::from_millis(500)).await;
@@ -69,8 +73,10 @@ async fn heartbeats_do_not_wait_for_parts_of_snapshots() {
     done.store(true, Ordering::Relaxed);
     answering.await.unwrap();
     let parts: Vec<Duration> = join_all(parts).await.into_iter().flat_map(Result::unwrap).collect();
-    let (slowest, count) = (alive.iter().max().copied(), parts.len());
-    let (alive, part) = (median(alive), median(parts));
+    let slowest = alive.iter().max().copied();
+    let count = parts.len();
+    let alive = median(alive);
+    let part = median(parts);
     println!("a heartbeat took {alive:?}, the slowest {slowest:?}; a part {part:?}, {count} of them");
     assert!(alive < part / 4, "{alive:?} {part:?}");
 }

@@ -44,7 +44,8 @@ fn until_paths(peer: &TestPeer, expected: [&str; 3]) {
 
 /// Uploads a file that is larger than a limited circuit, and returns its CID and its bytes.
 fn add(cluster: &Cluster, through: usize, holder: usize) -> (String, Vec<u8>) {
-    let (peer, content) = (&cluster.members[through], random_bytes(holder as u64, 1 << 20));
+    let peer = &cluster.members[through];
+    let content = random_bytes(holder as u64, 1 << 20);
     std::fs::write(peer.path("file"), &content).unwrap();
     let cid = peer.upload_to(cluster.id(holder), &peer.path("file")).unwrap();
     cluster.running().for_each(|peer| {
@@ -113,7 +114,8 @@ fn two_kubos_without_a_path_get_their_copies_through_the_relay() {
     let mut cluster = start_with([Holder::Node, Holder::Kubo, Holder::Kubo], "crdt", &[1, 2], &[]);
     until_paths(&cluster.members[1], ["direct", "direct", "relayed"]);
     let file = add(&cluster, 2, 2);
-    let (home, both) = (&cluster.members[1], format!("{},{}", cluster.id(1), cluster.id(2)));
+    let home = &cluster.members[1];
+    let both = format!("{},{}", cluster.id(1), cluster.id(2));
     let pin =
         ["pin", "add", "--rmin", "2", "--rmax", "2", "--allocs", &both, "--wait", "--wait-timeout", "90s"];
     home.ctl(&[&pin[..], &[&file.0]].concat()).unwrap();

@@ -46,7 +46,9 @@ async fn another_secret_is_named_as_the_cause() {
     other.keyring = secret(8).map(|secret| cluster_core::keyring::Keyring::fixed(secret).into());
     let mut none = config();
     none.keyring = None;
-    let (a, other, none) = (Host::start(config()).await, Host::start(other).await, Host::start(none).await);
+    let a = Host::start(config()).await;
+    let other = Host::start(other).await;
+    let none = Host::start(none).await;
     // A listener that accepts connections and sends nothing.
     let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = silent.local_addr().unwrap().port();
@@ -102,7 +104,9 @@ async fn too_many_connections_are_closed_but_not_those_that_matter() {
 async fn a_peer_of_another_cluster_with_our_secret_is_noticed_on_both_sides() {
     let mut other = config();
     other.cluster_name = "other".into();
-    let (a, b, c) = (Host::start(config()).await, Host::start(other).await, Host::start(config()).await);
+    let a = Host::start(config()).await;
+    let b = Host::start(other).await;
+    let c = Host::start(config()).await;
     a.meet(&b).await;
     a.meet(&c).await;
     for host in [&a, &b] {

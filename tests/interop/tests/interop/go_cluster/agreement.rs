@@ -128,7 +128,8 @@ async fn options_round_trip(cluster: &Mixed, number: usize) -> usize {
         let mut wanted = Clone::clone(options);
         // Unset replication factors fall back to the cluster default, all peers. `user_allocations` is not stored.
         if wanted.replication_factor_min == 0 {
-            (wanted.replication_factor_min, wanted.replication_factor_max) = (-1, -1);
+            wanted.replication_factor_min = -1;
+            wanted.replication_factor_max = -1;
         }
         let chosen = wanted.user_allocations.take();
         // A pin submitted without `origins` is stored with an empty list.

@@ -178,7 +178,8 @@ impl Game {
         };
         let peers = &self.cluster.members;
         let requests = operations.iter().map(|(number, operation)| async move {
-            let (peer, cid) = (&peers[*number], &operation.cid);
+            let peer = &peers[*number];
+            let cid = &operation.cid;
             match &operation.name {
                 Some(name) => {
                     let factor = operation.factor;

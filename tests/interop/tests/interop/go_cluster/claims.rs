@@ -36,8 +36,8 @@ async fn a_go_peer_sees_shards_as_pins_and_its_unpin_of_one_is_undone() {
     let cluster = Plan::new(1, 1).start().await.unwrap();
     let [go, ours] = [Program::Go, Program::Ours].map(|program| &cluster.members[cluster.of(program)[0]]);
     cluster.until_all_can_allocate().await.unwrap();
-    let ([file, copy], content) =
-        (["file", "copy"].map(|name| ours.path(name).display().to_string()), random_bytes(1, 1 << 20));
+    let [file, copy] = ["file", "copy"].map(|name| ours.path(name).display().to_string());
+    let content = random_bytes(1, 1 << 20);
     std::fs::write(&file, &content).unwrap();
     let root =
         ours.ctl(&["add", "-Q", "--shard", "--shard-size", "300KB", "--replication", "1", &file]).unwrap();
@@ -63,8 +63,9 @@ async fn a_repair_by_a_go_peer_makes_nobody_an_owner_but_a_request_does() {
     let plan = Plan { variables: &[("CLUSTER_DISABLEREPINNING", "false")], ..Plan::new(1, 2) };
     let mut cluster = plan.start().await.unwrap();
     cluster.until_all_can_allocate().await.unwrap();
-    let [go, ours, victim] =
-        [cluster.of(Program::Go)[0], cluster.of(Program::Ours)[0], cluster.of(Program::Ours)[1]];
+    let go = cluster.of(Program::Go)[0];
+    let ours = cluster.of(Program::Ours)[0];
+    let victim = cluster.of(Program::Ours)[1];
     let file = cluster.members[ours].path("file").display().to_string();
     std::fs::write(&file, random_bytes(2, 2 << 20)).unwrap();
     // The holders that are left are enough, so Go changes nothing but the timestamp.

@@ -19,7 +19,8 @@ const PUBLIC: [u8; 3] = [5, 5, 5];
 #[ignore = "needs go-cluster, root, nft"]
 async fn a_go_peer_behind_a_firewall_is_reached_through_ours() {
     let mut cluster = Plan { network: PUBLIC, ..Plan::new(1, 2) }.start().await.unwrap();
-    let (walled, relay) = (cluster.of(Program::Go)[0], cluster.of(Program::Ours)[0]);
+    let walled = cluster.of(Program::Go)[0];
+    let relay = cluster.of(Program::Ours)[0];
     let far = cluster.of(Program::Ours)[1];
     cluster.machines().unwrap().wall(u8::try_from(walled).unwrap()).unwrap();
     // The firewall leaves existing connections open, so the Go peer takes a while to notice it and reserve a relay
@@ -48,7 +49,8 @@ async fn a_go_peer_behind_a_firewall_is_reached_through_ours() {
     until_settled(&cluster).await.unwrap();
     let graph = cluster.members[relay].rest_text("/health/graph").unwrap();
     let graph: serde_json::Value = serde_json::from_str(&graph).unwrap();
-    let (walled, far) = (cluster.id(walled), cluster.id(far));
+    let walled = cluster.id(walled);
+    let far = cluster.id(far);
     let linked = |from: &str, to: &str| {
         graph["cluster_links"][from].as_array().is_some_and(|links| links.iter().any(|link| link == to))
     };

@@ -46,7 +46,8 @@ async fn nothing_grows() {
     let started = Instant::now();
     let end = started + Duration::from_secs(60 * minutes);
     let mut looks: Vec<Vec<[u64; MEASURES.len()]>> = vec![Vec::new(); cluster.members.len()];
-    let (mut next_look, mut operations) = (started, 0);
+    let mut next_look = started;
+    let mut operations = 0;
     let mut pinned = [false; CIDS];
     while Instant::now() < end {
         let peer = &cluster.members[dice.index(cluster.members.len())];
@@ -115,7 +116,8 @@ fn growth(looks: &[[u64; MEASURES.len()]]) -> Vec<String> {
         let mean = |part: &[[u64; MEASURES.len()]]| {
             part.iter().map(|look| look[index]).sum::<u64>() / part.len() as u64
         };
-        let (before, after) = (mean(&looks[third..2 * third]), mean(&looks[2 * third..]));
+        let before = mean(&looks[third..2 * third]);
+        let after = mean(&looks[2 * third..]);
         println!("{name}: {before}, then {after}");
         if after > before + before * hundredths / 100 + any {
             grown.push(format!("{name} grew from {before} to {after}"));

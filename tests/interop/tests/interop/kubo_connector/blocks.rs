@@ -103,7 +103,8 @@ async fn a_slow_sender_is_waited_for_but_a_slow_daemon_is_not() {
 
 #[tokio::test]
 async fn the_guard_of_a_refused_batch_does_not_disturb_the_daemon() {
-    let (daemon, folder) = (daemon(), tempfile::tempdir().unwrap());
+    let daemon = daemon();
+    let folder = tempfile::tempdir().unwrap();
     let kubo = connector(&daemon, |_| ()).keeping_blocks(folder.path().join("kept"));
     let before = daemon.pins("recursive").unwrap().len();
     let weak = [(0xd5, 16), (0x12, 4)].map(|(code, length)| ContentBlock {

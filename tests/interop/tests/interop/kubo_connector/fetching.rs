@@ -20,7 +20,8 @@ async fn pin_with_progress(kubo: &Kubo, cid: Cid) -> (Result<(), IpfsError>, Vec
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn numbers_grow_while_content_is_fetched() {
-    let (source, target) = (daemon(), daemon());
+    let source = daemon();
+    let target = daemon();
     let cid = add_in_blocks(&source, SIZE, BLOCK);
     let kubo = connector(&target, |_| {});
     target.connect(&source).unwrap();
@@ -37,7 +38,8 @@ async fn numbers_grow_while_content_is_fetched() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn content_is_fetched_from_an_origin() {
-    let (source, target) = (daemon(), daemon());
+    let source = daemon();
+    let target = daemon();
     let cid = add_random(&source, 1 << 20);
     let addresses = source.ipfs(&["id", "--format=<addrs>"]).unwrap();
     let origins = addresses.lines().map(|line| line.parse().unwrap()).collect();

@@ -9,14 +9,16 @@ use std::collections::BTreeSet;
 async fn unpinned_blocks_are_removed_and_named_and_pinned_ones_stay() {
     let daemon = daemon();
     let kubo = connector(&daemon, |_| {});
-    let (kept, lost) = (add_random(&daemon, 200_000), add_random(&daemon, 200_000));
+    let kept = add_random(&daemon, 200_000);
+    let lost = add_random(&daemon, 200_000);
     pin(&kubo, kept, PinDepth::RECURSIVE).await.unwrap();
     let blocks_of = |cid: Cid| -> BTreeSet<Vec<u8>> {
         let below = daemon.ipfs(&["refs", "-r", &cid.to_string()]).unwrap();
         let below = below.lines().map(|line| line.parse::<Cid>().unwrap());
         below.chain([cid]).map(|cid| cid.hash().to_bytes()).collect()
     };
-    let (stay, go) = (blocks_of(kept), blocks_of(lost));
+    let stay = blocks_of(kept);
+    let go = blocks_of(lost);
     let items: Vec<GcItem> = kubo.collect_garbage().try_collect().await.unwrap();
     let removed: BTreeSet<Vec<u8>> = items
         .iter()

@@ -71,7 +71,8 @@ async fn a_pin_whose_graph_has_a_hole_stays_with_its_name() {
     let daemon = daemon();
     let kubo = connector(&daemon, |c| c.pin_timeout = Duration::from_secs(2));
     let cid = add_random(&daemon, 1 << 20);
-    let (text, named) = (cid.to_string(), format!("{cid} recursive keep"));
+    let text = cid.to_string();
+    let named = format!("{cid} recursive keep");
     daemon.ipfs(&["pin", "add", "--name", "keep", &text]).unwrap();
     let list =
         || daemon.ipfs(&["pin", "ls", "--names", "--type=recursive", &text]).unwrap().trim().to_owned();
@@ -97,7 +98,8 @@ fn lose_a_block(daemon: &Daemon) {
 async fn many_pins_are_looked_up_although_some_are_missing() {
     let daemon = daemon();
     let kubo = connector(&daemon, |_| {});
-    let (mut asked, mut held) = (Vec::new(), Vec::new());
+    let mut asked = Vec::new();
+    let mut held = Vec::new();
     for number in 0..150_u8 {
         let cid = Cid::try_from([1, 0x55, 0, 1, number].as_slice()).unwrap();
         let status = if number % 10 == 0 { Direct } else { Recursive };

@@ -4,10 +4,13 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn daemons_are_connected_and_see_each_other() {
-    let (one, other) = (daemon(), daemon());
-    let (kubo, peer) = (connector(&one, |_| {}), connector(&other, |_| {}));
+    let one = daemon();
+    let other = daemon();
+    let kubo = connector(&one, |_| {});
+    let peer = connector(&other, |_| {});
     assert_eq!(kubo.swarm_peers().await.unwrap(), []);
-    let (own, id) = (kubo.id().await.unwrap(), peer.id().await.unwrap());
+    let own = kubo.id().await.unwrap();
+    let id = peer.id().await.unwrap();
     kubo.swarm_connect(id.addresses[0].clone()).await.unwrap();
     assert_eq!(kubo.swarm_peers().await.unwrap(), [id.id]);
     assert_eq!(peer.swarm_peers().await.unwrap(), [own.id]);
@@ -18,8 +21,10 @@ async fn daemons_are_connected_and_see_each_other() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_that_is_gone_cannot_be_connected_to() {
-    let (one, mut other) = (daemon(), daemon());
-    let (kubo, peer) = (connector(&one, |_| {}), connector(&other, |_| {}));
+    let one = daemon();
+    let mut other = daemon();
+    let kubo = connector(&one, |_| {});
+    let peer = connector(&other, |_| {});
     let id = peer.id().await.unwrap();
     other.kill().unwrap();
     let error = kubo.swarm_connect(id.addresses[0].clone()).await.unwrap_err();

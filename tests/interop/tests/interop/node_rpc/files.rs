@@ -38,9 +38,10 @@ impl Dice {
 fn write(pair: &Pair, dice: &mut Dice, path: &str, format: &str) {
     let stat = pair.files(&format!("stat?arg={path}")).unwrap_or_default();
     let size = stat["Size"].as_u64().unwrap_or(0) as usize;
-    let (inside, beyond) = (dice.below(size + 1), size + dice.pick(&[1, 5000, 5000, 720_000, 1_500_000]));
-    let (offset, count) =
-        (dice.pick(&[0, 0, size, inside, beyond]), dice.pick(&[0, 3, 100, 5000, 262_144, 600_000]));
+    let inside = dice.below(size + 1);
+    let beyond = size + dice.pick(&[1, 5000, 5000, 720_000, 1_500_000]);
+    let offset = dice.pick(&[0, 0, size, inside, beyond]);
+    let count = dice.pick(&[0, 3, 100, 5000, 262_144, 600_000]);
     // Kubo damages a file whose bytes are in its dag-pb root when it appends.
     let is_fragile = stat["Blocks"] == 0 && stat["CumulativeSize"] != size && offset + count > size;
     let truncates = is_fragile || dice.below(4) == 0;
@@ -59,8 +60,11 @@ fn write(pair: &Pair, dice: &mut Dice, path: &str, format: &str) {
 }
 
 fn step(pair: &Pair, dice: &mut Dice) {
-    let (file, other, folder) = (dice.file(), dice.file(), dice.folder());
-    let (any, switch) = (dice.pick(&[&file[..], &file, folder]), dice.below(2) == 0);
+    let file = dice.file();
+    let other = dice.file();
+    let folder = dice.folder();
+    let any = dice.pick(&[&file[..], &file, folder]);
+    let switch = dice.below(2) == 0;
     let format = dice.pick(&["", "", "&cid-version=0", "&cid-version=1", "&hash=sha2-512"]);
     let call = match dice.below(20) {
         0 => format!("mkdir?arg={folder}&p={switch}&flush={}{format}", dice.below(2) == 0),
@@ -78,10 +82,8 @@ fn step(pair: &Pair, dice: &mut Dice) {
         10 => format!("flush?arg={any}"),
         11 => format!("read?arg={any}&o={}&n={}", dice.below(200), dice.below(900_000)),
         12 => {
-            let (count, options) = (
-                dice.pick(&[0, 9, 3000]),
-                dice.pick(&["", "&chunker=size-100", "&chunker=size-100&max-file-links=3"]),
-            );
+            let count = dice.pick(&[0, 9, 3000]);
+            let options = dice.pick(&["", "&chunker=size-100", "&chunker=size-100&max-file-links=3"]);
             let added =
                 pair.both(&format!("add?pin=false{options}{format}"), Some(&dice.bytes(count))).unwrap();
             let exists = pair.files(&format!("stat?arg={file}")).is_some();
@@ -108,7 +110,8 @@ fn compare(seeds: Range<u64>) {
     let pair = Pair::start();
     for seed in seeds {
         println!("seed {seed}");
-        let (mut dice, is_sharded) = (Dice(DefaultHasher::new()), seed % 4 == 0);
+        let mut dice = Dice(DefaultHasher::new());
+        let is_sharded = seed % 4 == 0;
         seed.hash(&mut dice.0);
         let long = |number: u64| format!("arg=/a/{:01500}", 100 * seed + number);
         if is_sharded {

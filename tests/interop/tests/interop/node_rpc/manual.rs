@@ -45,8 +45,10 @@ pub(super) fn check_table(kubo: &Kubo, port: u16) {
         let text = String::from_utf8(connection.read_rest(status).unwrap().body).unwrap();
         Some(text.split_once("does not support `")?.1.split('`').next()?.to_owned())
     };
-    let (listed, help) = (kubo.ipfs(&["commands", "--flags"]).unwrap(), kubo.ipfs(&["--help"]).unwrap());
-    let (mut commands, mut wrong) = (commands_in(&listed), Vec::new());
+    let listed = kubo.ipfs(&["commands", "--flags"]).unwrap();
+    let help = kubo.ipfs(&["--help"]).unwrap();
+    let mut commands = commands_in(&listed);
+    let mut wrong = Vec::new();
     commands.insert("", common_options(&help));
     let table = MANUAL.lines().skip_while(|line| !line.starts_with("| command |")).skip(2);
     for row in table.take_while(|line| line.starts_with('|')) {

@@ -21,7 +21,8 @@ pub(crate) fn may_be_miscounted(pair: &Pair, imported: &Imported) -> bool {
     let mut folders: Vec<&str> = folders.map(|entry| entry.path.as_str()).collect();
     folders.extend(pair.wrap.then_some(""));
     let is_near = |folder: &&str| {
-        let (mut size, mut longest) = (6, 0);
+        let mut size = 6;
+        let mut longest = 0;
         for (path, cid, cumulative_size) in &imported.lines {
             let (above, name) = path.rsplit_once('/').unwrap_or(("", path));
             if above != *folder || path.is_empty() || (above.is_empty() && !pair.wrap) {

@@ -14,7 +14,8 @@ pub(crate) fn import(pair: &Pair) -> Result<Imported, String> {
     let mut wrapping = Tree::new(&options, attributes(Attributes::default()));
     let is_file = !matches!(pair.entries[0].content, Content::Folder);
     for Entry { path, attributes: own, content } in &pair.entries {
-        let (own, is_top) = (attributes(*own), !path.contains('/'));
+        let own = attributes(*own);
+        let is_top = !path.contains('/');
         let link = match content {
             Content::Folder if is_top && !pair.wrap => {
                 wrapping = Tree::new(&options, own);

@@ -150,7 +150,8 @@ fn flags(random: &mut ChaCha8Rng, daemon: Daemon, has_attributes: bool) -> AddFl
 /// Generates a random mode and mtime. Both are always set, as by Kubo's clients; without an mtime, Kubo would store a
 /// date in 1970.
 fn own_attributes(random: &mut ChaCha8Rng) -> Attributes {
-    let (mode, mtime) = (Some(random.random_range(0..0o777)), Some(mtime(random)));
+    let mode = Some(random.random_range(0..0o777));
+    let mtime = Some(mtime(random));
     Attributes { mode, mtime }
 }
 
@@ -161,7 +162,8 @@ fn mtime(random: &mut ChaCha8Rng) -> Mtime {
 }
 
 fn attributes(random: &mut ChaCha8Rng) -> Attributes {
-    let (mode, mtime) = (Some(random.random_range(1..0o777)), Some(mtime(random)));
+    let mode = Some(random.random_range(1..0o777));
+    let mtime = Some(mtime(random));
     match random.random_range(0..3) {
         0 => Attributes { mode, mtime: None },
         1 => Attributes { mode: None, mtime },

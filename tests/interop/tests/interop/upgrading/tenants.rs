@@ -1,4 +1,4 @@
-//! Tenants, names, MFS and volunteers go on working through a rolling upgrade from 0.4.0 or 0.5.0.
+//! Tenants, names, MFS and volunteers go on working through a rolling upgrade from 0.6.0.
 
 use cluster_e2e::{
     operator::{PINNING, answer, json, run, script, tenant, until_prints},
@@ -12,6 +12,8 @@ use cluster_testkit::{
 };
 use serde_json::Value;
 use std::collections::BTreeMap;
+
+const OLD: Program = Program::Release("CLUSTER_0_6_BIN");
 
 /// A tenant, and what it was promised.
 #[derive(Default)]
@@ -32,8 +34,10 @@ impl Customer {
 
     /// Pins through one peer, and unpins, replaces, publishes and writes through the next.
     fn work(&mut self, peers: &[TestPeer], step: usize, number: usize) {
-        let (before, peer) = (&peers[(number + 1) % peers.len()], &peers[number]);
-        let (text, token) = (format!("{}-{step}-{number}", self.name), &self.token);
+        let before = &peers[(number + 1) % peers.len()];
+        let peer = &peers[number];
+        let text = format!("{}-{step}-{number}", self.name);
+        let token = &self.token;
         let add = |what, token, flags| {
             run(before, token, &format!("printf {text}-{what} >file; ctl add -Q --name plain {flags} file"))
                 .ok()
@@ -88,9 +92,10 @@ struct Volunteer {
 }
 
 impl Volunteer {
-    fn new(host: &TestPeer, variable: &'static str) -> Self {
-        let (mut follower, line) = (Follower::alone().unwrap(), host.ctl(&["followers", "open"]).unwrap());
-        follower.program = Program::Release(variable).service().unwrap().with_file_name("cluster-follow");
+    fn new(host: &TestPeer) -> Self {
+        let mut follower = Follower::alone().unwrap();
+        let line = host.ctl(&["followers", "open"]).unwrap();
+        follower.program = OLD.service().unwrap().with_file_name("cluster-follow");
         let token = line.split(' ').nth(1).unwrap();
         let running = follower.start(&[NAME, "run", "--init", token, "--ipfs=embedded", "--storage-max=1GB"]);
         Self { running: running.unwrap(), follower }
@@ -113,14 +118,14 @@ impl Volunteer {
     }
 }
 
-/// `variable` names the folder with the old programs.
-fn upgrade_peer_by_peer(variable: &'static str, consensus: &'static str) {
+fn upgrade_peer_by_peer(consensus: &'static str) {
     let brisk = [("CLUSTER_MONITORPINGINTERVAL", "3s"), ("CLUSTER_RAFT_SNAPSHOTTHRESHOLD", "32")];
-    let old = Cluster::new(&brisk).unwrap().program(Program::Release(variable)).consensus(consensus);
-    let (mut peers, mut customers) = (old.with_peers(&[Node; 3], &[]).unwrap().members, Vec::new());
-    // Raft has no followers, and 0.4.0 no `followers open`.
-    let has_volunteer = (variable, consensus) == ("CLUSTER_0_5_BIN", "crdt");
-    let mut volunteer = has_volunteer.then(|| Volunteer::new(&peers[0], variable));
+    let old = Cluster::new(&brisk).unwrap().program(OLD).consensus(consensus);
+    let mut peers = old.with_peers(&[Node; 3], &[]).unwrap().members;
+    let mut customers = Vec::new();
+    // Raft has no followers.
+    let has_volunteer = consensus == "crdt";
+    let mut volunteer = has_volunteer.then(|| Volunteer::new(&peers[0]));
     for step in 0..=peers.len() {
         if let Some(upgraded) = step.checked_sub(1).map(|number| &mut peers[number].peer) {
             upgraded.set_program(&Programs::build().unwrap().service);
@@ -169,25 +174,13 @@ fn upgrade_peer_by_peer(variable: &'static str, consensus: &'static str) {
 }
 
 #[test]
-#[ignore = "needs release-0.4"]
-fn tenants_work_while_the_merkle_crdt_is_upgraded_from_0_4() {
-    upgrade_peer_by_peer("CLUSTER_0_4_BIN", "crdt");
+#[ignore = "needs release-0.6"]
+fn tenants_work_while_the_merkle_crdt_is_upgraded_from_0_6() {
+    upgrade_peer_by_peer("crdt");
 }
 
 #[test]
-#[ignore = "needs release-0.4"]
-fn tenants_work_while_raft_is_upgraded_from_0_4() {
-    upgrade_peer_by_peer("CLUSTER_0_4_BIN", "raft");
-}
-
-#[test]
-#[ignore = "needs release-0.5"]
-fn tenants_work_while_the_merkle_crdt_is_upgraded_from_0_5() {
-    upgrade_peer_by_peer("CLUSTER_0_5_BIN", "crdt");
-}
-
-#[test]
-#[ignore = "needs release-0.5"]
-fn tenants_work_while_raft_is_upgraded_from_0_5() {
-    upgrade_peer_by_peer("CLUSTER_0_5_BIN", "raft");
+#[ignore = "needs release-0.6"]
+fn tenants_work_while_raft_is_upgraded_from_0_6() {
+    upgrade_peer_by_peer("raft");
 }

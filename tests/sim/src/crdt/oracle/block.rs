@@ -115,7 +115,9 @@ fn number(bytes: &mut &[u8]) -> Result<u64> {
 /// Decodes a pin key or block ID as it appears in a delta: a slash followed by base32.
 fn base32(text: &[u8]) -> Result<Vec<u8>> {
     let encoded = text.strip_prefix(b"/").context("a key does not start with a slash")?;
-    let (mut bits, mut count, mut bytes) = (0u32, 0, Vec::new());
+    let mut bits = 0u32;
+    let mut count = 0;
+    let mut bytes = Vec::new();
     for c in encoded {
         let value = match c {
             b'A'..=b'Z' => c - b'A',

@@ -70,7 +70,8 @@ impl Walks {
 
     /// Returns whether no block is missing for `walk`, nor for any walk that it waits for.
     fn is_done(&self, walk: u64, known: &BTreeSet<Name>) -> bool {
-        let (mut seen, mut left) = (BTreeSet::new(), vec![walk]);
+        let mut seen = BTreeSet::new();
+        let mut left = vec![walk];
         while let Some(walk) = left.pop() {
             if !self.open.contains_key(&walk) || !seen.insert(walk) {
                 continue;

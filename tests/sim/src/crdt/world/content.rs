@@ -80,7 +80,8 @@ impl World {
             self.say(peer, || format!("{other} confirms {pins:?}"));
             answers.add(asked, Confirmation { daemon: asked, pins });
         }
-        let (life, slow) = (self.replicas[peer].life, self.chance.permille(self.faults.slow_answers));
+        let life = self.replicas[peer].life;
+        let slow = self.chance.permille(self.faults.slow_answers);
         let wait = if slow { self.chance.within(2000..15_000) } else { self.delay() };
         self.plan_in(wait, peer, Happening::Asking { life, questions, answers });
         Ok(())

@@ -18,13 +18,16 @@ use std::sync::Arc;
 
 impl World {
     pub(super) fn plan_history(&mut self) {
-        let (peers, duration) = (self.faults.replicas, self.faults.duration);
+        let peers = self.faults.replicas;
+        let duration = self.faults.duration;
         for _ in 0..self.faults.prunings {
-            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            let at = self.chance.within(0..duration);
+            let peer = self.chance.index(peers);
             self.plan_in(at, peer, Happening::Prune);
         }
         for _ in 0..self.faults.restores {
-            let (at, peer) = (self.chance.within(0..duration), self.chance.index(peers));
+            let at = self.chance.within(0..duration);
+            let peer = self.chance.index(peers);
             self.plan_in(at, peer, Happening::Backup);
             let later = self.chance.within(at..duration);
             self.plan_in(later, peer, Happening::Restore);
@@ -48,7 +51,8 @@ impl World {
     }
 
     pub(super) fn tell_engine(&mut self, peer: Peer, input: EngineInput) {
-        let (life, wait) = (self.replicas[peer].life, self.delay());
+        let life = self.replicas[peer].life;
+        let wait = self.delay();
         self.plan_in(wait, peer, Happening::Engine { life, input: Box::new(input) });
     }
 
@@ -61,7 +65,8 @@ impl World {
     ) -> Result<()> {
         let source =
             self.replicas.iter().position(|replica| replica.local == source).context("asks a stranger")?;
-        let (life, wait) = (self.replicas[peer].life, self.delay());
+        let life = self.replicas[peer].life;
+        let wait = self.delay();
         self.summary.questions += 1;
         self.plan_in(wait, peer, Happening::Question { life, source, number, question });
         Ok(())
@@ -106,11 +111,12 @@ impl World {
     pub(super) fn on_prune(&mut self, peer: Peer) -> Result<()> {
         let replica = &self.replicas[peer];
         let view = replica.store.snapshot()?;
-        let (cut, (_, heads)) = (Cut::read(&*view)?, status_question(&*view)?);
+        let cut = Cut::read(&*view)?;
+        let (_, heads) = status_question(&*view)?;
         if replica.process.as_ref().is_some_and(|process| !process.broken) && !heads.is_empty() {
             let floor = Floor::over(&cut, &*replica.store, self.now)?;
-            let (life, input) =
-                (replica.life, CrdtInput::History(0, Box::new(HistoryInput::Prune { floor, heads })));
+            let life = replica.life;
+            let input = CrdtInput::History(0, Box::new(HistoryInput::Prune { floor, heads }));
             // A real peer waits for the others to confirm.
             let wait = self.chance.within(0..3000);
             self.plan_in(wait, peer, Happening::Stage { life, input });
@@ -135,7 +141,9 @@ impl World {
         batch.delete(Tree::Meta, UNDELIVERED_KEY);
         store.commit(batch, Durability::Flushed)?;
         let replica = &mut self.replicas[peer];
-        (replica.store, replica.model, replica.was_restored) = (Arc::new(store), model, true);
+        replica.store = Arc::new(store);
+        replica.model = model;
+        replica.was_restored = true;
         self.summary.restores += 1;
         Ok(())
     }

@@ -54,7 +54,9 @@ impl World {
                     let running = Job { action: job.action, pin, cancelled: false };
                     process.jobs.insert((job.key.clone(), job.revision), running);
                 }
-                let (key, revision, action) = (job.key, job.revision, job.action);
+                let key = job.key;
+                let revision = job.revision;
+                let action = job.action;
                 self.plan_in(wait, peer, Happening::JobEnd { life, key, revision, action });
             }
             TrackerCommand::Cancel { key, revision } => {
@@ -70,8 +72,10 @@ impl World {
             }
             TrackerCommand::List => self.list_on(peer, None),
             TrackerCommand::Ask(questions) => {
-                let (replica, wait) = (&self.replicas[peer], self.chance.within(1..150));
-                let (life, answers) = (replica.life, Confirmations::beside(replica.local));
+                let replica = &self.replicas[peer];
+                let wait = self.chance.within(1..150);
+                let life = replica.life;
+                let answers = Confirmations::beside(replica.local);
                 self.plan_in(wait, peer, Happening::Asking { life, questions, answers });
             }
         }
@@ -115,7 +119,8 @@ impl World {
         revision: u64,
         action: Action,
     ) -> Result<()> {
-        let (fails, half_done) = (self.chance.permille(self.faults.failed_jobs), self.chance.permille(500));
+        let fails = self.chance.permille(self.faults.failed_jobs);
+        let half_done = self.chance.permille(500);
         let random = self.chance.any();
         let replica = &mut self.replicas[peer];
         let Some(process) = &mut replica.process else { return Ok(()) };

@@ -61,7 +61,8 @@ impl File {
 
 impl Archive {
     pub(super) async fn sign_up(&mut self, world: &World) -> Result<()> {
-        let (name, edit) = ("acme".parse()?, Box::new(|tenant: &mut Tenant| tenant.replication = Some(1)));
+        let name = "acme".parse()?;
+        let edit = Box::new(|tenant: &mut Tenant| tenant.replication = Some(1));
         let answer = writer(world)?.command(async |peer| peer.tenants()?.create(name, edit).await).await;
         self.tenant.tenant = Some(answer.context("no answer")??.owner);
         ensure!(until_agreed(world, 60).await, "a new tenant does not reach all peers");
@@ -107,9 +108,11 @@ impl Archive {
     }
 
     pub(super) async fn delete(&mut self, world: &World, cid: Cid) -> Result<()> {
-        let (file, machine) = (self.kept.remove(&cid).context("no such file")?, writer(world)?);
+        let file = self.kept.remove(&cid).context("no such file")?;
+        let machine = writer(world)?;
         world.note("unpins", format_args!("{cid} on {machine}"));
-        let (key, by) = (PinKey::from_cid(&cid), file.owner.clone());
+        let key = PinKey::from_cid(&cid);
+        let by = file.owner.clone();
         let unpin = async move |peer| api_for(peer, &by)?.pins.unpin(key, Precondition::None, None, by).await;
         machine.command(unpin).await.context("no answer")??;
         self.deleted.insert(cid, file);
@@ -147,7 +150,8 @@ impl Archive {
     /// Each owner lists its pins on `machine`, and reads their bytes.
     pub(super) async fn read_back(&self, machine: &Machine) -> Result<()> {
         for owner in [Caller::default(), self.tenant.clone()] {
-            let (mut own, deleted) = (self.kept.clone(), self.deleted.clone());
+            let mut own = self.kept.clone();
+            let deleted = self.deleted.clone();
             own.retain(|_, file| file.owner == owner);
             let read = machine.command(async move |peer| {
                 let api = api_for(peer, &owner)?;

@@ -104,7 +104,8 @@ async fn drain(world: &World, judge: &Machine, leaving: &Machine) -> Result<bool
 
 /// Runs `peers rm` a few times, as its refusal advises. Returns whether `leaving` is removed.
 async fn remove(world: &World, judge: &Machine, leaving: &Machine) -> bool {
-    let (peer, removal) = (leaving.id, Removal { forget: true, force: false });
+    let peer = leaving.id;
+    let removal = Removal { forget: true, force: false };
     for _ in 0..3 {
         let answer = judge.command(async move |api| api.membership()?.remove_peer(peer, removal).await).await;
         world.say(format_args!("  {judge} on the removal of {leaving}: {answer:?}"));
@@ -120,7 +121,8 @@ pub(super) async fn retire_denied(world: &Arc<World>, archive: &mut Archive) -> 
     let cid = archive.add(world, &*writer(world)?, File::new(world, 1)).await?;
     verify(world, archive).await?;
     let holder = archive.kept[&cid].holders(world).pop().context("no holder")?;
-    let (judge, drains) = (other_than(world, &[&holder])?, world.chance(50));
+    let judge = other_than(world, &[&holder])?;
+    let drains = world.chance(50);
     holder.content.lock().denied.extend(world.pick(&archive.kept[&cid].dag));
     for _ in 0..2 {
         let may_go =
@@ -139,7 +141,8 @@ pub(super) async fn retire_denied(world: &Arc<World>, archive: &mut Archive) -> 
 pub(super) async fn fail_over(world: &Arc<World>, archive: &mut Archive) -> Result<()> {
     // The fullest peer is the last choice as a destination and as a spare.
     let fullest = world.members().into_iter().max_by_key(|machine| machine.content.lock().blocks.len());
-    let (receiver, file) = (fullest.context("no member")?, File::new(world, 1));
+    let receiver = fullest.context("no member")?;
+    let file = File::new(world, 1);
     let (client, mut parts) = mpsc::channel(3);
     let parts = stream::poll_fn(move |context| parts.poll_recv(context)).boxed();
     let meanwhile = async {

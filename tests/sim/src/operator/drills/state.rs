@@ -72,7 +72,8 @@ pub(super) async fn unnoticed_loss(world: &Arc<World>, archive: &mut Archive) ->
 
 /// The tenant's later pins are kept from the replaced store. The operator adds its own again.
 pub(super) async fn restore_over_newer(world: &Arc<World>, archive: &mut Archive) -> Result<()> {
-    let (backup, first) = (back_up(world, archive).await?, writer(world)?);
+    let backup = back_up(world, archive).await?;
+    let first = writer(world)?;
     let mut later = archive.add_some(world).await?;
     verify(world, archive).await?;
     restore(world, &first, &backup, true).await?;
@@ -82,7 +83,8 @@ pub(super) async fn restore_over_newer(world: &Arc<World>, archive: &mut Archive
 
 /// The backup has an expiry that was lifted afterwards, and that has passed when it is restored.
 pub(super) async fn restore_expiry(world: &Arc<World>, archive: &mut Archive) -> Result<()> {
-    let (machine, at) = (writer(world)?, now().plus(Duration::from_secs(50)));
+    let machine = writer(world)?;
+    let at = now().plus(Duration::from_secs(50));
     let tenants = File { owner: archive.tenant.clone(), ..File::new(world, 1) };
     let mut cids = Vec::new();
     for file in [File::new(world, 2), tenants] {

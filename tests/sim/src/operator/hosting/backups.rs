@@ -57,7 +57,8 @@ pub(super) async fn drill(world: &Arc<World>, ledger: &mut Ledger) -> Option<()>
 
 /// All stores are lost without a backup, and a tenant is made again. The files of the old one stay, as an orphan.
 pub(super) async fn lose_all_stores(world: &Arc<World>, ledger: &mut Ledger) -> Option<()> {
-    let (old, machine) = (world.pick(ledger.tenants())?.clone(), world.writer()?);
+    let old = world.pick(ledger.tenants())?.clone();
+    let machine = world.writer()?;
     files::write_on(world, ledger, &machine, &old).await?;
     world.note("clusters without a backup", "");
     begin_anew(world, None).await.map_err(|error| world.fail(format!("{error:#}"))).ok()?;

@@ -28,7 +28,8 @@ async fn change(
     file: Cid,
     bytes: Option<Bytes>,
 ) -> Result<Cid, ApiError> {
-    let (cid, action) = (lengthen(&file), if bytes.is_some() { "files write" } else { "files rm" });
+    let cid = lengthen(&file);
+    let action = if bytes.is_some() { "files write" } else { "files rm" };
     let mut change =
         api.files()?.begin(FilesRequest { by: caller(&owner), action, paths: file.to_string() }).await?;
     let link = bytes.as_ref().map(|bytes| Link { cid, cumulative_size: bytes.len() as u64 });
@@ -62,7 +63,8 @@ pub(super) async fn write_on(
     owner: &Owner,
 ) -> Option<()> {
     let file = ledger.new_content::<100>(world)?;
-    let (bytes, account) = (ledger.content.get(&file).cloned(), ledger.accounts.get_mut(owner)?);
+    let bytes = ledger.content.get(&file).cloned();
+    let account = ledger.accounts.get_mut(owner)?;
     account.written.insert(file);
     let root = request(machine, owner, move |api, owner| change(api, owner, file, bytes)).await?;
     let kind = if root.is_ok() { "written files" } else { "refused files" };

@@ -35,7 +35,8 @@ pub(super) async fn recover(world: &Arc<World>, ledger: &mut Ledger) -> Option<(
 /// Picks the machine that is to go, and has a client write a file there.
 async fn pick_victim(world: &Arc<World>, ledger: &mut Ledger) -> Option<Arc<Machine>> {
     recover(world, ledger).await?;
-    let (owner, machine) = (ledger.some_owner(world)?, pick_leaving(world)?);
+    let owner = ledger.some_owner(world)?;
+    let machine = pick_leaving(world)?;
     files::write_on(world, ledger, &machine, &owner).await;
     world.pause(0..if world.chance(50) { 100 } else { 2000 }).await;
     Some(machine)
@@ -74,7 +75,8 @@ pub(super) async fn retire(world: &Arc<World>, ledger: &mut Ledger) -> Option<()
         return drain_of(world.clone(), machine).await;
     }
     machine.state.lock().stage = Stage::Member;
-    let (peer, removal) = (machine.id, Removal { forget: true, force: false });
+    let peer = machine.id;
+    let removal = Removal { forget: true, force: false };
     let judge = world.pick(world.members().into_iter().filter(|judge| judge.id != peer))?;
     let answer = judge.command(async move |api| api.membership()?.remove_peer(peer, removal).await).await;
     world.say(format_args!("{judge} on the removal of {machine}: {answer:?}"));

@@ -21,7 +21,8 @@ use futures_util::TryStreamExt;
 
 /// Uploads new content, or content that another owner has.
 pub(super) async fn upload(world: &World, ledger: &mut Ledger) -> Option<()> {
-    let (owner, other) = (ledger.some_owner(world)?, ledger.some_owner(world)?);
+    let owner = ledger.some_owner(world)?;
+    let other = ledger.some_owner(world)?;
     let is_new = |cid: &Cid| !ledger.accounts[&owner].pins.contains_key(cid);
     let shared = world.pick(ledger.accounts[&other].owed_pins().filter(is_new)).filter(|_| world.chance(40));
     let cid = shared.or_else(|| ledger.new_content::<100>(world))?;
@@ -46,7 +47,8 @@ pub(super) async fn upload_on(
 
 pub(super) async fn unpin(world: &World, ledger: &mut Ledger) -> Option<()> {
     let (owner, account) = world.pick(&mut ledger.accounts)?;
-    let (cid, machine) = (world.pick(account.owed_pins())?, world.writer()?);
+    let cid = world.pick(account.owed_pins())?;
+    let machine = world.writer()?;
     let answer = request(&machine, owner, async move |api, owner| {
         api.pins.unpin(PinKey::from_cid(&cid), Precondition::None, None, caller(&owner)).await
     });
@@ -63,12 +65,15 @@ pub(super) async fn unpin(world: &World, ledger: &mut Ledger) -> Option<()> {
 
 /// A tenant replaces a pin by a CID whose size is not known yet. Meanwhile its quota may be lowered or used up.
 pub(super) async fn replace(world: &World, ledger: &mut Ledger) -> Option<()> {
-    let (owner, machine) = (world.pick(ledger.tenants())?.clone(), world.writer()?);
-    let (old, new) = (ledger.new_content::<100>(world)?, ledger.new_content::<1000>(world)?);
+    let owner = world.pick(ledger.tenants())?.clone();
+    let machine = world.writer()?;
+    let old = ledger.new_content::<100>(world)?;
+    let new = ledger.new_content::<1000>(world)?;
     upload_on(world, ledger, &machine, &owner, old).await?;
     set_room(world, &owner, world.pick([-50, 50, 150, 950, 5000])?).await;
     let answer = request(&machine, &owner, async move |api, owner| {
-        let (claims, mut pin) = (api.own_claims()?, Pin::new(new));
+        let claims = api.own_claims()?;
+        let mut pin = Pin::new(new);
         let replaced = claims.claims(vec![PinKey::from_cid(&old)]).try_concat().await?.pop();
         pin.options.pin_update = Some(old);
         claims.claim(pin, replaced, caller(&owner)).await

@@ -30,15 +30,14 @@ pub(super) async fn create(
     machine: &Machine,
     name: &str,
 ) -> Option<Owner> {
-    let (name, replication) = (name.parse().ok()?, world.pick(REPLICATION));
+    let name = name.parse().ok()?;
+    let replication = world.pick(REPLICATION);
     let edit = Box::new(move |tenant: &mut Tenant| tenant.replication = replication);
     let answer = machine.command(async |peer| peer.tenants()?.create(name, edit).await).await?;
     let owner = answer.inspect_err(|error| world.say(format_args!("  {error}"))).ok()?.owner;
     world.note("tenants", format_args!("{} on {machine}, {replication:?}", owner.as_str()));
-    let (name, rights) = (
-        TokenName { tenant: Some(owner.clone()), name: "app".to_owned() },
-        Rights { scopes: Scopes::ALL, publishes: None },
-    );
+    let name = TokenName { tenant: Some(owner.clone()), name: "app".to_owned() };
+    let rights = Rights { scopes: Scopes::ALL, publishes: None };
     let token = machine.command(async |peer| peer.tokens()?.create(name, rights, None).await).await;
     let token = token.and_then(Result::ok).map(|token| token.to_string());
     ledger.accounts.entry(owner.clone()).or_default().token = token;
@@ -63,7 +62,8 @@ pub(super) fn site_of(owner: &Owner) -> Option<NameRef> {
 
 async fn create_key(world: &World, ledger: &mut Ledger, machine: &Machine, owner: &Owner) -> Option<()> {
     let account = ledger.accounts.get_mut(owner).filter(|account| account.key.is_none())?;
-    let (site, key) = (site_of(owner)?, key_file::generate());
+    let site = site_of(owner)?;
+    let key = key_file::generate();
     let sent = key.clone();
     request(machine, owner, async |api, _| api.names()?.create(site, sent).await).await?.ok()?;
     world.note("keys", format_args!("of {owner} on {machine}"));
@@ -100,7 +100,8 @@ pub(super) async fn set_room(world: &World, owner: &Owner, room: i64) -> Option<
 /// Gives a tenant settings that refuse nothing, and that the cluster can meet.
 pub(super) async fn lift_limits(world: &World, owner: &Owner) -> Option<()> {
     edit(world, owner, |tenant| {
-        (tenant.quota, tenant.is_suspended) = (Quota::default(), false);
+        tenant.quota = Quota::default();
+        tenant.is_suspended = false;
         tenant.replication = tenant.replication.min(Some(2));
     })
     .await
@@ -108,7 +109,8 @@ pub(super) async fn lift_limits(world: &World, owner: &Owner) -> Option<()> {
 
 /// Often comes just after a write, whose root has no claim yet.
 pub(super) async fn change_limits(world: &World, ledger: &mut Ledger) -> Option<()> {
-    let (owner, replication) = (world.pick(ledger.tenants())?.clone(), world.pick(REPLICATION));
+    let owner = world.pick(ledger.tenants())?.clone();
+    let replication = world.pick(REPLICATION);
     if world.chance(50) {
         files::write_on(world, ledger, &*world.writer()?, &owner).await;
     }
@@ -140,7 +142,9 @@ async fn remove<'a>(
 
 /// A tenant's name goes to a new customer. The last acts of the old one may be on a peer that is cut off.
 pub(super) async fn reuse_name(world: &Arc<World>, ledger: &mut Ledger) -> Option<()> {
-    let (old, last, machine) = (world.pick(ledger.tenants())?.clone(), world.writer()?, world.writer()?);
+    let old = world.pick(ledger.tenants())?.clone();
+    let last = world.writer()?;
+    let machine = world.writer()?;
     let cid = ledger.new_content::<100>(world)?;
     if last.id != machine.id && !world.setup.is_raft && world.chance(60) {
         cut_off(world, &last, 8_000..20_000);
@@ -163,7 +167,8 @@ pub(super) async fn reuse_name(world: &Arc<World>, ledger: &mut Ledger) -> Optio
 
 /// The operator tidies up with `tenant rm`, just after a new tenant may have stored its first thing.
 pub(super) async fn remove_if_empty(world: &Arc<World>, ledger: &mut Ledger) -> Option<()> {
-    let (machine, cid) = (world.writer()?, ledger.new_content::<100>(world)?);
+    let machine = world.writer()?;
+    let cid = ledger.new_content::<100>(world)?;
     let owner = create(world, ledger, &machine, &new_name(world)).await?;
     match world.below(6) {
         0 => None,

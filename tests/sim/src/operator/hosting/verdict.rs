@@ -100,7 +100,8 @@ async fn check_secrets(
     let key =
         request(machine, owner, async |api, _| api.names()?.export(site).await).await.and_then(Result::ok);
     let running = machine.running().context("a member does not run")?;
-    let (api, tokens) = (&running.peer.api, running.peer.api.tokens()?);
+    let api = &running.peer.api;
+    let tokens = running.peer.api.tokens()?;
     let tenant_of = |account: &Account| tokens.caller_of(account.token.as_ref()?)?.tenant;
     ensure!(account.key.is_none() || key == account.key, "a private key is lost: of {owner}");
     ensure!(
@@ -128,7 +129,9 @@ struct View {
 
 impl View {
     async fn read(api: Arc<ClusterApi>, owner: Owner) -> Result<Self, ApiError> {
-        let (mut files, mut events, mut content) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        let mut files = BTreeSet::new();
+        let mut events = BTreeSet::new();
+        let mut content = BTreeMap::new();
         let pins = BTreeSet::from_iter(
             api.pinset.allocations(PinKindFilter::ALL).try_concat().await?.iter().map(|pin| pin.cid),
         );

@@ -10,7 +10,10 @@ use anyhow::{Context, Result, ensure};
 use cluster_backup::Identity;
 use cluster_coordination::PeerQuery;
 use cluster_core::{
-    ClusterSecret, Keypair, access::Caller, invitation::Invitation, ports::membership_api::Removal,
+    ClusterSecret, Keypair,
+    access::Caller,
+    invitation::Invitation,
+    ports::{membership_api::Removal, secret_api::RotateOptions},
     trust::Trust,
 };
 use std::sync::Arc;
@@ -87,7 +90,9 @@ pub(super) async fn intrude(world: &World, oracle: &mut Oracle) -> Option<()> {
     }
     oracle.forged.extend(using::upload(world, &outsider, Caller::default(), world.bytes()).await);
     let writer = world.writer()?.running()?;
-    let (rotation, (id, peer)) = (writer.keyring.rotation()?, (outsider.id, writer.peer.clone()));
+    let rotation = writer.keyring.rotation()?;
+    let id = outsider.id;
+    let peer = writer.peer.clone();
     let query = PeerQuery::Secret(rotation.secret);
     let answer =
         writer.link.machine.command(async move |_| query.ask::<Option<String>>(id, &*peer).await).await?;
@@ -97,16 +102,18 @@ pub(super) async fn intrude(world: &World, oracle: &mut Oracle) -> Option<()> {
 }
 
 pub(super) async fn rotate(world: &Arc<World>, oracle: &mut Oracle) -> Result<()> {
-    let (Some(writer), with_followers) = (world.writer(), world.chance(30)) else { return Ok(()) };
+    let Some(writer) = world.writer() else { return Ok(()) };
+    let with_followers = world.chance(30);
     if world.chance(40) {
-        let (world, victim) =
-            (world.clone(), if world.chance(60) { Some(writer.clone()) } else { world.writer() });
+        let victim = if world.chance(60) { Some(writer.clone()) } else { world.writer() };
+        let world = world.clone();
         world.clone().meanwhile(async move {
             world.pause(0..300).await;
             victim.inspect(|victim| faults::stop_for(&world, victim, 100..10_000));
         });
     }
-    let answer = writer.command(async move |api| api.secrets()?.rotate(with_followers).await.map(drop)).await;
+    let options = RotateOptions { with_followers, force: false };
+    let answer = writer.command(async move |api| api.secrets()?.rotate(options).await.map(drop)).await;
     world.note("rotations", format_args!("{writer}, with followers: {with_followers}: {answer:?}"));
     oracle.check(world)
 }
@@ -132,7 +139,8 @@ pub(super) async fn close(world: &Arc<World>) -> Result<()> {
 pub(super) async fn remove(world: &Arc<World>, oracle: &mut Oracle) -> Result<()> {
     oracle.settle(world).await?;
     let [judge, _, leaver] = &writers(world)[..] else { return Ok(()) };
-    let (peer, removal) = (leaver.id, Removal { forget: true, force: true });
+    let peer = leaver.id;
+    let removal = Removal { forget: true, force: true };
     world.note("removals", leaver);
     judge
         .command(async move |api| api.membership()?.remove_peer(peer, removal).await)
@@ -163,13 +171,15 @@ pub(super) async fn back_up(world: &Arc<World>, oracle: &mut Oracle) -> Result<(
 pub(super) async fn restore(world: &Arc<World>, oracle: &mut Oracle) -> Result<()> {
     oracle.settle(world).await?;
     let Some((file, pins)) = world.pick(&oracle.backups).cloned() else { return Ok(()) };
-    let (writers, first) = (writers(world), world.writer().context("no writer")?);
+    let writers = writers(world);
+    let first = world.writer().context("no writer")?;
     world.note("restores", &first);
     writers.iter().try_for_each(|writer| stores::clean_up(world, writer))?;
     stores::restore(world, &first, stores::decrypt_with(&file, Identity::of_peer(&first.key)?)?, None)?;
     writers.iter().for_each(|writer| writer.start(world, None));
     oracle.absent.clear();
-    (oracle.present, oracle.settled) = (pins, Default::default());
+    oracle.present = pins;
+    oracle.settled = Default::default();
     intrude(world, oracle).await;
     oracle.settle(world).await
 }

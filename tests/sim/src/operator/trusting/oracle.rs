@@ -70,7 +70,8 @@ impl Oracle {
     fn check_agreement(&self, world: &World) -> Result<()> {
         ensure!(Arc::strong_count(&world.busy) == 1, "a fault goes on");
         let writers = writers(world);
-        let (first, secret) = (&writers[0], secret_of(&writers[0])?);
+        let first = &writers[0];
+        let secret = secret_of(&writers[0])?;
         for writer in &writers[1..] {
             ensure!(world.is_connected(first, writer), "{writer} is locked out");
             ensure!(secret_of(writer)? == secret, "{writer} has another secret");

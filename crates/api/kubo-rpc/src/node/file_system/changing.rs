@@ -22,15 +22,16 @@ use std::collections::BTreeMap;
 type Outcome = Result<Output, CallError>;
 
 pub(in crate::node) async fn make_folder(request: Request) -> Outcome {
-    let (path, format) =
-        (request.file_path(0, "path")?, request.cid_format()?.unwrap_or(request.default_format()?));
+    let path = request.file_path(0, "path")?;
+    let format = request.cid_format()?.unwrap_or(request.default_format()?);
     let mut tree = request.locked_tree("files mkdir").await?;
     tree.make_folder(&path, format, request.is_on(PARENTS)?).await?;
     request.commit(tree).await
 }
 
 pub(in crate::node) async fn copy(mut request: Request) -> Outcome {
-    let (from, to) = (request.argument(0, "source")?, request.file_path(1, "dest")?);
+    let from = request.argument(0, "source")?;
+    let to = request.file_path(1, "dest")?;
     let unread = |error: CallError| after(format!("cp: cannot get node from path {from}"), error);
     let mut dag = request.begin_change("files cp", format!("{from} {to}")).await?;
     let (link, mut tree, to) = if let Some(name) = name_of_content(&from) {
@@ -47,7 +48,8 @@ pub(in crate::node) async fn copy(mut request: Request) -> Outcome {
             .map_err(|error| unread(error.into()))?;
         (link, Tree::lock(dag).await?, to.for_entry(&name)?)
     } else {
-        let (from, mut tree) = (from.parse::<FilePath>()?, Tree::lock(dag).await?);
+        let from = from.parse::<FilePath>()?;
+        let mut tree = Tree::lock(dag).await?;
         let found = tree.find(&from).await.and_then(|found| found.ok_or(Missing));
         (found.map_err(|error| unread(error.into()))?.0, tree, to.for_entry(from.name().unwrap_or_default())?)
     };
@@ -69,7 +71,8 @@ pub(in crate::node) async fn copy(mut request: Request) -> Outcome {
 
 pub(in crate::node) async fn rename(request: Request) -> Outcome {
     request.check_may_replace()?;
-    let (from, to) = (request.file_path(0, "source")?, request.file_path(1, "dest")?);
+    let from = request.file_path(0, "source")?;
+    let to = request.file_path(1, "dest")?;
     let mut tree = request.locked_tree("files mv").await?;
     tree.rename(&from, &to).await?;
     request.commit(tree).await
@@ -83,8 +86,10 @@ pub(in crate::node) async fn remove(request: Request) -> Outcome {
             "files rm always flushes for safety. The --flush flag cannot be set to false for this command",
         ));
     }
-    let (is_forced, is_recursive) = (request.is_on(&["force"])?, request.is_on(&["recursive", "r"])?);
-    let (mut tree, mut failures) = (request.locked_tree("files rm").await?, Vec::new());
+    let is_forced = request.is_on(&["force"])?;
+    let is_recursive = request.is_on(&["recursive", "r"])?;
+    let mut tree = request.locked_tree("files rm").await?;
+    let mut failures = Vec::new();
     for text in request.arguments.plain() {
         match text.parse() {
             Ok(path) => match check_removal(&mut tree, &path, is_forced || is_recursive).await {
@@ -133,7 +138,8 @@ pub(in crate::node) async fn set_format(request: Request) -> Outcome {
 }
 
 pub(in crate::node) async fn set_mode(request: Request) -> Outcome {
-    let (mode, path) = (request.argument(0, "mode")?, request.file_path(1, "path")?);
+    let mode = request.argument(0, "mode")?;
+    let path = request.file_path(1, "path")?;
     let mode = unix_mode(u32::from_str_radix(&mode, 8).map_err(|_| CallError::invalid("mode", &mode))?);
     let mut tree = request.locked_tree("files chmod").await?;
     // UnixFS reserves the higher bits.
@@ -143,7 +149,8 @@ pub(in crate::node) async fn set_mode(request: Request) -> Outcome {
 }
 
 pub(in crate::node) async fn touch(request: Request) -> Outcome {
-    let (path, arguments) = (request.file_path(0, "path")?, &request.arguments);
+    let path = request.file_path(0, "path")?;
+    let arguments = &request.arguments;
     let time = match (
         arguments.number(&["mtime"])?.unwrap_or(0),
         arguments.number(&["mtime-nsecs"])?.unwrap_or(0),

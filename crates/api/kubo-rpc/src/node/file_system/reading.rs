@@ -34,7 +34,9 @@ async fn block_at(request: &Request, path: &FilePath) -> Result<(LongCid, Bytes)
 pub(in crate::node) async fn list(mut request: Request) -> Result<Output, CallError> {
     let path: FilePath = request.argument(0, "path").as_deref().unwrap_or("/").parse()?;
     let (cid, block) = block_at(&request, &path).await?;
-    let (mut listed, mut bytes, mut reader) = (Vec::new(), 0, FolderReader::new(&cid));
+    let mut listed = Vec::new();
+    let mut bytes = 0;
+    let mut reader = FolderReader::new(&cid);
     if inspect(&cid, &block)?.content == Content::Folder {
         let mut has_shards = false;
         loop {
@@ -123,7 +125,9 @@ pub(in crate::node) async fn stat(mut request: Request) -> Result<Output, CallEr
 
 /// Returns whether this peer has all blocks, and the bytes of those that it has. A repeated block counts each time.
 async fn measure(request: &Request, root: LongCid, block: Bytes) -> Result<(bool, u64), CallError> {
-    let (mut waiting, mut is_whole, mut bytes) = (entries(&root, &block)?, true, block.len() as u64);
+    let mut waiting = entries(&root, &block)?;
+    let mut is_whole = true;
+    let mut bytes = block.len() as u64;
     for _ in 0..MAX_DISTINCT {
         let Some(cid) = waiting.pop().map(|entry| entry.link.cid) else { return Ok((is_whole, bytes)) };
         request.check_allowed(&cid)?;

@@ -95,7 +95,8 @@ impl ToFiles {
 
     async fn copy(&self) -> Result<(), CallError> {
         let Self { request, to, added } = self;
-        let (mut dag, mut links) = (request.begin_change("add to-files", to.to_string()).await?, Vec::new());
+        let mut dag = request.begin_change("add to-files", to.to_string()).await?;
+        let mut links = Vec::new();
         for AddedEntry { path, cid, .. } in added {
             if path.is_empty() || path == cid.as_bytes() {
                 return Err(CallError::Usage("cannot add unnamed files to MFS"));

@@ -18,12 +18,12 @@ use cluster_mfs::{FileEdit, FilesError, Tree};
 use futures_util::TryStreamExt;
 
 pub(in crate::node) async fn write(request: Request) -> Result<Output, CallError> {
-    let (path, format) =
-        (request.file_path(0, "path")?, request.cid_format()?.unwrap_or(request.default_format()?));
+    let path = request.file_path(0, "path")?;
+    let format = request.cid_format()?.unwrap_or(request.default_format()?);
     let offset = request.unsigned(&["offset", "o"], "cannot have negative write offset")?.unwrap_or(0);
     let count = request.unsigned(&["count", "n"], "cannot have negative byte count")?.unwrap_or(u64::MAX);
-    let (parents, truncates) =
-        (request.is_on(PARENTS)?.then_some(format), request.is_on(&["truncate", "t"])?);
+    let parents = request.is_on(PARENTS)?.then_some(format);
+    let truncates = request.is_on(&["truncate", "t"])?;
     let _permit = request.service.uploads.clone().begin().ok_or(ProxyError::Busy)?;
 
     let mut tree = request.tree_in(request.begin_change("files write", path.to_string()).await?).await?;

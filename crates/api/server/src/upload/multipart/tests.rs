@@ -16,7 +16,8 @@ fn part(name: &str) -> String {
 
 #[test]
 fn parts_end_only_at_boundaries() {
-    let (first, second) = (part("1"), part("2"));
+    let first = part("1");
+    let second = part("2");
     for content in
         ["", "x", "\r\n", "\r", "-", "--b", "\r\n--", "\r\n--bc\r\n--b-x", "\n--b\n", "a\r\n\r\n--\r\n-"]
     {

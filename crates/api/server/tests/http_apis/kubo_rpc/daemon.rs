@@ -24,7 +24,8 @@ impl Daemon {
         let kept = requests.clone();
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
-                let (mut request, mut buffer) = (Vec::new(), [0; 4096]);
+                let mut request = Vec::new();
+                let mut buffer = [0; 4096];
                 while !is_complete(&request) {
                     let got = stream.read(&mut buffer).await.unwrap();
                     assert_ne!(got, 0, "half a request");

@@ -32,10 +32,12 @@ async fn page(server: &TestService, query: &str) -> Page {
 
 /// Paginates through all results. `cut` truncates each `before` timestamp, to simulate a client with lower precision.
 async fn all_pages(server: &TestService, query: &str, cut: fn(&str) -> String) -> Vec<String> {
-    let (mut all, mut before) = (Vec::new(), String::new());
+    let mut all = Vec::new();
+    let mut before = String::new();
     loop {
         let page = page(server, &format!("{query}&before={before}")).await;
-        let (length, last) = (page.ids.len(), page.created.last().cloned());
+        let length = page.ids.len();
+        let last = page.created.last().cloned();
         all.extend(page.ids);
         if page.count == length as u64 {
             return all;
@@ -127,7 +129,8 @@ async fn lists_can_be_restricted_to_statuses() {
 #[tokio::test]
 async fn a_pin_is_found_by_its_cid_right_after_the_request() {
     let server = TestService::start().await;
-    let [known, unknown] = [cid(1), cid(2)];
+    let known = cid(1);
+    let unknown = cid(2);
     server.post("/pins", &format!("{{\"cid\":\"{known}\"}}")).await;
     for (query, count) in [
         (format!("cid={known}"), 1),
@@ -147,7 +150,8 @@ async fn edited_pins_keep_their_place_in_the_pages() {
     let before = all_pages(&server, "status=pinned", exactly).await;
     for number in (0..60).step_by(2) {
         let mut pin = server.pinset.pin_of(cid(number)).unwrap();
-        (pin.created, pin.timestamp) = (Some(pin.created_at()), Some(UnixSeconds(NOW + 1000)));
+        pin.created = Some(pin.created_at());
+        pin.timestamp = Some(UnixSeconds(NOW + 1000));
         server.pinset.put(pin, status(number));
     }
     assert_eq!((before.len(), all_pages(&server, "status=pinned", exactly).await), (40, before));

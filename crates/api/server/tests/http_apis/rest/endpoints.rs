@@ -18,7 +18,7 @@ async fn id_version_and_health() {
     assert_eq!(server.api.calls(), ["id"]);
 
     let version = server.send("GET /version", &[]).await;
-    assert_eq!(version.body, format!("{{\"version\":\"{}\"}}\n", env!("CARGO_PKG_VERSION")));
+    assert_eq!(version.body, format!("{{\"version\":\"{}\"}}\n", cluster_core::go_cluster_version!()));
     assert!(server.api.calls().is_empty(), "the version must not wait for the IPFS daemon");
 
     let health = server.send("GET /health", &[]).await;

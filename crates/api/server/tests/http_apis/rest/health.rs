@@ -13,7 +13,9 @@ use std::time::Duration;
 #[tokio::test]
 async fn the_graph_is_one_object() {
     let server = TestServer::start().await;
-    let (a, i, far) = (peer(1), peer(3), peer(4));
+    let a = peer(1);
+    let i = peer(3);
+    let far = peer(4);
     let answer = server.send("GET /health/graph", &[]).await;
     assert_eq!((answer.status, answer.header("content-type")), (200, Some("application/json")));
     assert_eq!(
@@ -131,7 +133,8 @@ async fn garbage_of_all_peers_reports_failures_peer_by_peer() {
         outcome(1, vec![GcItem::Removed("bafkqaaa".parse().unwrap()), GcItem::Error("busy".to_owned())], ""),
         outcome(2, vec![], "down"),
     ]);
-    let (a, b) = (peer(1), peer(2));
+    let a = peer(1);
+    let b = peer(2);
     for line in ["POST /ipfs/gc", "POST /ipfs/gc?local=1"] {
         let answer = server.send(line, &[]).await;
         assert_eq!(answer.status, 200, "{line}");

@@ -41,7 +41,8 @@ async fn a_peer_is_added_with_and_without_addresses() {
 #[tokio::test]
 async fn a_chunked_body_is_read() {
     let server = TestServer::start().await;
-    let (head, rest) = ("{\"peer_id\":", format!("\"{}\"}}", peer(2)));
+    let head = "{\"peer_id\":";
+    let rest = format!("\"{}\"}}", peer(2));
     let request = format!(
         "POST /peers HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n\
          {:x}\r\n{head}\r\n{:x}\r\n{rest}\r\n0\r\n\r\n",
@@ -56,7 +57,8 @@ async fn a_chunked_body_is_read() {
 #[tokio::test]
 async fn bodies_without_a_valid_peer_are_bad_requests() {
     let server = TestServer::start().await;
-    let (id, other) = (peer(2), peer(3));
+    let id = peer(2);
+    let other = peer(3);
     for body in ["", "x", "[{}]", "\"x\"", "{\"peer_id\":1}", "{\"peer_id\":\"x\"", "{\"addresses\":\"x\"}"] {
         let answer = send_with_body(server.address, "POST /peers", body).await;
         answer.is_error(400, "error decoding request body");

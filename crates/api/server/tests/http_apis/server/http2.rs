@@ -41,7 +41,8 @@ async fn begin(server: &TestServer, settings: &[u8], request: &[u8]) -> DuplexSt
 
 /// Reads until the received bytes contain `text`.
 async fn read_until(stream: &mut DuplexStream, text: &[u8]) {
-    let (mut bytes, mut buffer) = (Vec::new(), [0; 1024]);
+    let mut bytes = Vec::new();
+    let mut buffer = [0; 1024];
     while !bytes.windows(text.len()).any(|window| window == text) {
         let got = timeout(DEADLINE, stream.read(&mut buffer)).await.unwrap().unwrap();
         assert_ne!(got, 0, "{bytes:?}");

@@ -119,7 +119,8 @@ async fn both_versions_of_http_by_alpn_and_the_first_without_it() {
             stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").await.unwrap();
             stream.write_all(b"\0\0\x03\x01\x05\0\0\0\x01\x82\x86\x84").await.unwrap();
             let text = "{\"code\":404,\"message\":\"not found\"}\n";
-            let (mut bytes, mut buffer) = (Vec::new(), [0; 1024]);
+            let mut bytes = Vec::new();
+            let mut buffer = [0; 1024];
             while !bytes.windows(text.len()).any(|w| w == text.as_bytes()) {
                 let got = timeout(DEADLINE, stream.read(&mut buffer)).await.unwrap().unwrap();
                 assert_ne!(got, 0, "{bytes:?}");
@@ -218,7 +219,8 @@ async fn the_limits_of_connections_hold_over_tls_too() {
 
 #[tokio::test]
 async fn files_that_cannot_be_used_are_named_with_what_is_wrong() {
-    let (pair, other) = (Pair::new(), Pair::new());
+    let pair = Pair::new();
+    let other = Pair::new();
     other.write();
     let secret = fs::read_to_string(other.path("key.pem")).unwrap();
     let first_line = secret.lines().nth(1).unwrap();

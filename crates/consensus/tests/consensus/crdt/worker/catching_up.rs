@@ -17,7 +17,6 @@ use cluster_core::{
         rpc::{CallError, Confirmation, Holdings},
         swarm::FetchError,
     },
-    tables::Rows,
 };
 use cluster_datastore::MemoryStore;
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -56,7 +55,6 @@ impl PeerCalls for Partner {
         statuses_of(Vec<PinKey>) -> Items<Vec<LocalPinStatus>>;
         confirm(Vec<PinKey>) -> Reply<'_, Confirmation>;
         holdings() -> Reply<'_, Holdings>;
-        exchange_facts(PeerId, Rows) -> Reply<'_, Rows>;
         recover(PinKey) -> Reply<'_, LocalPinStatus>;
         recover_all() -> Items<Vec<LocalPinStatus>>;
         log(PinKey, Option<Box<Pin>>) -> Reply<'_, ()>;

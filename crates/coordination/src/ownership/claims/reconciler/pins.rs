@@ -7,7 +7,6 @@ use super::{
 use crate::{pins::service::CHANGED_AT_ONCE, sync::status::Changes};
 use cluster_core::{
     PeerId,
-    capability::Capability,
     claims::{Action, Claim, Mismatch, read},
     clocks::expiry_time,
     pinset::removed,
@@ -26,7 +25,8 @@ const JOB: &str = "reconcile pins with their claims";
 
 impl ClaimReconciler {
     pub(super) async fn reconcile(&self) {
-        let (mut waits_since, mut wants_sync) = (None, false);
+        let mut waits_since = None;
+        let mut wants_sync = false;
         loop {
             let began = Instant::now();
             // The other writers only keep track of what is left, in case the first one stops.
@@ -34,7 +34,7 @@ impl ClaimReconciler {
             let mut pause = delay_after(began, SECOND / 2);
             match found {
                 Ok(found) if found.is_empty() => waits_since = None,
-                Ok(found) if self.tables.is_first_with(Capability::ClaimsV2) => {
+                Ok(found) if self.tables.is_first_writer() => {
                     // A peer can have a pin before the claim that it is for. So the pins were read first, then all rows are
                     // fetched, and a pin is changed only if it is still the same.
                     wants_sync |= found.iter().any(|found| found.mismatch().is_some());
@@ -57,7 +57,7 @@ impl ClaimReconciler {
                 }
                 other => self.work.failures.report(JOB, other.map(drop)),
             }
-            if self.tables.is_first_with(Capability::ClaimsV2) {
+            if self.tables.is_first_writer() {
                 self.work.failures.report("end expired claims", self.handle_due().await);
             }
             sleep(pause).await;
@@ -71,7 +71,8 @@ impl ClaimReconciler {
             return Ok(Vec::new());
         }
         let found = self.pinset.read(move |store| {
-            let (view, mut all) = (store.snapshot()?, Vec::new());
+            let view = store.snapshot()?;
+            let mut all = Vec::new();
             for key in keys {
                 all.extend(Found::read(&*view, key)?.filter(Found::needs_reconciling));
             }
@@ -149,7 +150,9 @@ impl ClaimReconciler {
     /// Queues the claims that have expired, and deletes those that have ended long ago.
     async fn handle_due(&self) -> Result<(), ApiError> {
         let due = self.pinset.read(|store| {
-            let (view, mut to_reconcile, mut old) = (store.snapshot()?, Vec::new(), Vec::new());
+            let view = store.snapshot()?;
+            let mut to_reconcile = Vec::new();
+            let mut old = Vec::new();
             for claim in read::due(&*view, expiry_time(&*view, now())?)? {
                 // An ended claim is the evidence that its pin may go, so it stays until then.
                 match Found::read(&*view, claim.pin.key())?.filter(|found| found.mismatch().is_some()) {

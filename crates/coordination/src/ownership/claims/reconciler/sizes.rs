@@ -48,7 +48,9 @@ enum Size {
 
 impl ClaimReconciler {
     pub(super) async fn find_sizes(&self) {
-        let (mut running, mut busy, mut last) = (FuturesUnordered::new(), BTreeSet::new(), Owner::Operator);
+        let mut running = FuturesUnordered::new();
+        let mut busy = BTreeSet::new();
+        let mut last = Owner::Operator;
         loop {
             while running.len() < TENANTS_AT_ONCE
                 && let Some((owner, keys)) = self.next_turn(&last, &busy)
@@ -118,7 +120,8 @@ impl ClaimReconciler {
     async fn charge(&self, owner: &Owner, keys: Vec<PinKey>) -> Result<(), ApiError> {
         let of = owner.clone();
         let open = self.pinset.read(move |store| {
-            let (view, mut open) = (store.snapshot()?, Vec::new());
+            let view = store.snapshot()?;
+            let mut open = Vec::new();
             for key in keys {
                 let Some(found) = Found::read(&*view, key)? else { continue };
                 let Some(depth) =
@@ -146,12 +149,14 @@ impl ClaimReconciler {
         };
         let mut counted = stream::iter(open.await?).map(size_of).buffer_unordered(READ_AT_ONCE);
         while let Some(first) = counted.next().await {
-            let (mut sizes, end) = (vec![first], Instant::now() + GATHER);
+            let mut sizes = vec![first];
+            let end = Instant::now() + GATHER;
             while let Ok(Some(size)) = timeout_at(end, counted.next()).await {
                 sizes.push(size);
             }
 
-            let (of, reserved) = (owner.clone(), self.claims.pin_service.reservations.of(owner));
+            let of = owner.clone();
+            let reserved = self.claims.pin_service.reservations.of(owner);
             let decided = self.pinset.read(move |store| decide(&*store.snapshot()?, &of, reserved, sizes));
             let (rows, failed) = decided.await?;
             self.tables.amend(if self.roster.is_raft { rows } else { outranking_failures(&rows) }).await?;
@@ -177,9 +182,11 @@ impl ClaimReconciler {
     async fn count_bytes(&self, key: &PinKey, depth: PinDepth) -> Option<u64> {
         let root = cid_format::lengthen(&key.cid());
         let session = self.content.session(Some(root)).background(Priority::Maintenance);
-        let (mut walk, mut blocks) =
-            (Walk::new(root, depth != PinDepth::DIRECT), session.read_ahead(&root, depth.into()));
-        let (mut seen, hasher, mut bytes) = (HashSet::new(), RandomState::new(), 0);
+        let mut walk = Walk::new(root, depth != PinDepth::DIRECT);
+        let mut blocks = session.read_ahead(&root, depth.into());
+        let mut seen = HashSet::new();
+        let hasher = RandomState::new();
+        let mut bytes = 0;
         while let Some(cid) = walk.next() {
             if !walk.follow_inlined(&cid).ok()? && seen.insert(hasher.hash_one(cid)) {
                 let block = blocks.get(cid).await.ok()?;
@@ -196,7 +203,8 @@ impl ClaimReconciler {
 fn outranking_failures(charged: &Rows) -> Rows {
     let is_successor = |claim: Claim| claim.pin.options.pin_update.is_some() || !claim.is_request();
     Rows::from_iter(charged.iter().map(|(name, version)| {
-        let (mut version, step) = (version.clone(), Claim::decode(&version.val).is_some_and(is_successor));
+        let step = Claim::decode(&version.val).is_some_and(is_successor);
+        let mut version = version.clone();
         version.marker.0 = version.marker.0.saturating_add(step.into());
         (name.to_owned(), version)
     }))
@@ -209,8 +217,9 @@ fn decide(
     reserved: u64,
     sizes: Vec<Option<(PinKey, PinDepth, Size)>>,
 ) -> Result<(Rows, Vec<(Claim, String)>), ApiError> {
-    let (mut used, mut sized, mut failed) =
-        (usage::now(view, owner, 0)?.bytes + reserved, Vec::new(), Vec::new());
+    let mut used = usage::now(view, owner, 0)?.bytes + reserved;
+    let mut sized = Vec::new();
+    let mut failed = Vec::new();
     for (key, depth, size) in sizes.into_iter().flatten() {
         let mut own = claims::read::on(view, &key, Some(owner))?;
         own.retain(Claim::is_live);

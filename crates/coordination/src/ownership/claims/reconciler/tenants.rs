@@ -5,7 +5,6 @@ use crate::pins::service::CHANGED_AT_ONCE;
 use cluster_core::{
     PinKey,
     access::Caller,
-    capability::Capability,
     claims::{Claim, Owner, read},
     ports::cluster_api::ApiError,
     tables::{Tenants, stored},
@@ -19,8 +18,8 @@ use std::{
 };
 use tokio::time::{Instant, sleep};
 
-/// A failed claim stays as it is, so that `tenant restore` does not take it for one that the removal has ended. Only a peer of
-/// 0.4.0 could give the ID to a new tenant, who must not see it.
+/// A failed claim stays as it is, so that `tenant restore` does not take it for one that the removal has ended. After a removal
+/// that 0.4.0 has stored, the ID may belong to a new tenant, who must not see it.
 fn ends_with_tenant(claim: &Claim, tenant: &Tenant) -> bool {
     tenant.removed.is_some() && (claim.is_live() || (claim.is_listed() && !tenant.is_removal_final))
 }
@@ -28,13 +27,12 @@ fn ends_with_tenant(claim: &Claim, tenant: &Tenant) -> bool {
 impl ClaimReconciler {
     /// Goes through the claims of each changed tenant once. Those that arrive later come by the change feed.
     pub(super) async fn follow_tenants(&self) {
-        let (mut seen, mut applied) = (Arc::default(), BTreeMap::new());
+        let mut seen = Arc::default();
+        let mut applied = BTreeMap::new();
         loop {
             sleep(SECOND).await;
             let rows = self.roster.rows();
-            if self.work.has_missed_changes.swap(false, Relaxed)
-                || !self.tables.is_first_with(Capability::ClaimsV2)
-            {
+            if self.work.has_missed_changes.swap(false, Relaxed) || !self.tables.is_first_writer() {
                 (seen, applied) = Default::default();
             } else if !Arc::ptr_eq(&rows, &std::mem::replace(&mut seen, rows.clone())) {
                 for (owner, tenant) in Vec::from_iter(rows.list::<Tenants>()) {
@@ -56,7 +54,8 @@ impl ClaimReconciler {
     async fn examine_all_of(&self, owner: &Owner) -> Result<(), ApiError> {
         let mut position = Some(Vec::new());
         while let Some(after) = position {
-            let (owner, began) = (owner.clone(), Instant::now());
+            let owner = owner.clone();
+            let began = Instant::now();
             let claims;
             (claims, position) =
                 self.pinset.view(move |view| read::listed(view, &owner, false, Some(&after), PAGE)).await?;
@@ -78,16 +77,15 @@ impl ClaimReconciler {
 
     /// Ends the claims of removed tenants on these CIDs, and gives the others their new factors. The pins follow by reconciling.
     pub(super) async fn apply_settings(&self, keys: Vec<PinKey>) -> Result<(), ApiError> {
-        if keys.is_empty() || !self.tables.is_first_with(Capability::ClaimsV2) {
+        if keys.is_empty() || !self.tables.is_first_writer() {
             return Ok(());
         }
-        // A peer of 0.4.0 may have given the ID of a removed tenant again.
-        if self.tables.require(Capability::ClaimsV2).await.is_err() {
-            self.tables.sync_rows().await?;
-        }
+
         let service = self.claims.clone();
         let found = self.pinset.read(move |store| {
-            let (view, mut changed, mut ended) = (store.snapshot()?, Vec::new(), Vec::new());
+            let view = store.snapshot()?;
+            let mut changed = Vec::new();
+            let mut ended = Vec::new();
             for key in keys {
                 for mut claim in read::on(&*view, &key, None)?.into_iter().filter(Claim::is_listed) {
                     let tenant = stored::row::<Tenants>(&*view, &claim.owner)?.unwrap_or_default();
@@ -96,7 +94,8 @@ impl ClaimReconciler {
                     } else if let Some(factors) =
                         claim.new_factors(&tenant, service.roster.default_replication())
                     {
-                        (claim.pin.options.replication, claim.has_own_factors) = (factors, false);
+                        claim.pin.options.replication = factors;
+                        claim.has_own_factors = false;
                         changed.push(claim);
                     }
                 }

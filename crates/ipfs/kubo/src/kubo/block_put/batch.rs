@@ -46,7 +46,8 @@ pub(super) struct Batch {
 
 /// Collects the next batch. Returns `None` if there are no more blocks.
 pub(super) async fn next_batch(blocks: &mut (impl Stream<Item = ContentBlock> + Unpin)) -> Option<Batch> {
-    let (mut batch, began) = (Batch::default(), Instant::now());
+    let mut batch = Batch::default();
+    let began = Instant::now();
     while (batch.bytes as usize) < BYTES
         && batch.blocks.len() < BLOCKS
         && (batch.blocks.is_empty() || began.elapsed() < MAX_AGE)
@@ -123,7 +124,8 @@ impl Batch {
         let root = LongCid::new_v1(RAW, Multihash::default());
         let header =
             car::car_header(&[root]).map_err(|error| IpfsError::Record { cause: error.to_string() })?;
-        let (mut pieces, mut small) = (Vec::new(), BytesMut::from(header.as_slice()));
+        let mut pieces = Vec::new();
+        let mut small = BytesMut::from(header.as_slice());
         for block in self.blocks {
             small.extend_from_slice(&car::before_block(&block));
             if block.data.len() >= PIECE {

@@ -25,7 +25,8 @@ impl Kubo {
         root: LongCid,
         denied: DeniedBlocks,
     ) -> Result<KeptDag, IpfsError> {
-        let (guard, record) = (guard_of(vec![root])?, self.kept.as_ref().map(Records::begin));
+        let guard = guard_of(vec![root])?;
+        let record = self.kept.as_ref().map(Records::begin);
         let guard_cid = cid_format::shorten(&guard.cid).unwrap_or_default();
         if let Some(record) = &record {
             record.note(guard.cid).await?;
@@ -49,8 +50,8 @@ impl Kubo {
 
     /// Returns the bytes below the guard, if the daemon counts them.
     async fn pin_dag_guard(&self, root: LongCid, guard: Block) -> Result<Option<u64>, IpfsError> {
-        let (cid, guard_size) =
-            (cid_format::shorten(&guard.cid).unwrap_or_default(), guard.data.len() as u64);
+        let cid = cid_format::shorten(&guard.cid).unwrap_or_default();
+        let guard_size = guard.data.len() as u64;
         let mut batch = Batch::default();
         batch.push(Block { cid: LongCid::new_v1(cid_format::RAW, *guard.cid.hash()), data: guard.data });
         self.import(batch).await?;

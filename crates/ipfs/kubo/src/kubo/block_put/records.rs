@@ -6,7 +6,6 @@ use cid::Cid;
 use cluster_core::{
     UnixMillis,
     ports::{ipfs_connector::IpfsError, kept_blocks::KeptStream},
-    upload_notice::root_in_notice,
 };
 use cluster_runtime::{PRIVATE, blocking, make_private_folder, sync_parent};
 use cluster_unixfs::LongCid;
@@ -177,6 +176,14 @@ fn open(path: &Path, is_new: bool) -> io::Result<File> {
     OpenOptions::new().append(true).create(is_new).mode(PRIVATE).open(path)
 }
 
+/// Records of 0.3.0 name the upload's last block. That may be a *notice*, whose identity CID holds the root.
+fn root_in_notice(cid: &LongCid) -> Option<LongCid> {
+    const IDENTITY: u64 = 0;
+    const NOTICE_CODEC: u64 = 0x30_c101;
+    let is_notice = cid.codec() == NOTICE_CODEC && cid.hash().code() == IDENTITY;
+    is_notice.then(|| cid.hash().digest().try_into().ok())?
+}
+
 /// Reads an upload's end time from its record file, falling back to the file's modification time.
 fn read_end(path: &Path, id: String) -> io::Result<KeptStream> {
     let text = fs::read_to_string(path)?;
@@ -184,7 +191,6 @@ fn read_end(path: &Path, id: String) -> io::Result<KeptStream> {
     if let Some((ended, roots)) = end
         && let Ok(ended) = ended.parse()
     {
-        // Version 0.3.0 noted the last block, which may be a notice of the root.
         let roots = roots.split(' ').filter_map(|cid| cid.parse().ok());
         let roots = roots.map(|cid| root_in_notice(&cid).unwrap_or(cid)).collect();
         return Ok(KeptStream { id, ended: UnixMillis(ended), roots });

@@ -30,7 +30,8 @@ fn version_2(inner: &[u8]) -> Vec<u8> {
 
 /// Parses the CAR `file`, feeding it to the reader `size` bytes at a time.
 fn read(file: &[u8], size: usize) -> Result<(Vec<LongCid>, Vec<Block>), CarError> {
-    let (mut car, mut blocks) = (CarReader::new(1000), Vec::new());
+    let mut car = CarReader::new(1000);
+    let mut blocks = Vec::new();
     for piece in file.chunks(size) {
         car.push(piece);
         while let Some(block) = car.next_block()? {
@@ -84,7 +85,8 @@ fn damaged_files_never_panic() {
     for file in [version_2(&inner), inner] {
         let mut errors = 0;
         for _ in 0..20_000 {
-            let (mut bad, at) = (file.clone(), random.random_range(0..file.len()));
+            let mut bad = file.clone();
+            let at = random.random_range(0..file.len());
             bad[at] = random.random();
             errors += u32::from(read(&bad, random.random_range(1..200)).is_err());
         }

@@ -16,7 +16,8 @@ fn wants(ledger: &mut Ledger, peer: PeerId, wants: &[Want]) -> usize {
 }
 
 fn connected() -> (Ledger, PeerId) {
-    let (mut ledger, peer) = (Ledger::default(), PeerId::random());
+    let mut ledger = Ledger::default();
+    let peer = PeerId::random();
     ledger.handle(LedgerInput::Connected(peer));
     (ledger, peer)
 }
@@ -152,7 +153,9 @@ fn the_latest_offer_is_sent_to_each_rust_peer() {
 
 #[test]
 fn a_want_for_the_block_survives_the_answer_to_an_earlier_want_have() {
-    let (mut ledger, peer, cid) = (Ledger::default(), PeerId::random(), dag_cid(b"large"));
+    let mut ledger = Ledger::default();
+    let peer = PeerId::random();
+    let cid = dag_cid(b"large");
     let wants = |kind| [Want { cid, kind, priority: 1, dont_have: true }];
     ledger.handle(LedgerInput::Connected(peer));
     ledger.handle(LedgerInput::Wants { peer, full: false, wants: &wants(WantKind::Have) });

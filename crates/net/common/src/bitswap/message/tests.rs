@@ -200,7 +200,8 @@ fn too_many_entries_are_skipped_and_counted() {
 fn broken_messages_are_refused() {
     let no_cid = hex::decode("1001").unwrap();
     let entry = |bytes: &[u8]| {
-        let (mut list, mut message) = (Vec::new(), Vec::new());
+        let mut list = Vec::new();
+        let mut message = Vec::new();
         put_bytes(&mut list, 1, bytes);
         put_bytes(&mut message, 1, &list);
         message

@@ -116,7 +116,8 @@ async fn if_a_provider_disconnects_another_one_serves_the_block() {
 #[tokio::test(start_paused = true)]
 async fn a_block_with_the_wrong_bytes_does_not_end_the_fetch() {
     let network = Network::new();
-    let (wanted, wrong) = (block(&[], 1, 10), block(&[], 2, 10));
+    let wanted = block(&[], 1, 10);
+    let wrong = block(&[], 2, 10);
     let mut liar = network.play();
     let (me, bitswap) = network.start(&Store::of(&[]));
     network.connect(me, liar.me);
@@ -313,8 +314,8 @@ async fn thousands_of_parallel_fetches_go_out_in_few_messages() {
     for ((_, data), fetched) in blocks.iter().zip(fetched) {
         assert_eq!(fetched.unwrap(), *data);
     }
-    let (sent, answered) =
-        (bitswap.counters().want_messages_sent.get(), server.counters().answer_messages_sent.get());
+    let sent = bitswap.counters().want_messages_sent.get();
+    let answered = server.counters().answer_messages_sent.get();
     assert!(sent < 200 && answered < 200, "{sent} messages of wants, {answered} of answers");
     assert_eq!(server.counters().wants_dropped.get(), 0);
 }
@@ -341,7 +342,8 @@ async fn wants_of_the_same_moment_share_a_message() {
 async fn unrequested_blocks_are_kept_only_from_rust_peers_and_up_to_a_limit() {
     use crate::bitswap::block_cache::MAX_CACHE;
     let network = Network::new();
-    let (stranger, friend) = (network.play(), network.play());
+    let stranger = network.play();
+    let friend = network.play();
     let (me, bitswap) = network.start(&Store::of(&[]));
     network.connect(me, stranger.me);
     network.notify(me, stranger.me, |peer| PeerEvent::Identified { peer, is_rust_peer: false });
@@ -386,7 +388,10 @@ async fn every_block_is_fetched_while_peers_reconnect_and_the_wrong_peer_is_name
     let (me, bitswap) = network.start(&Store::of(&[]));
     peers.iter().for_each(|peer| network.connect(me, *peer));
     let fetches = blocks.iter().enumerate().map(|(number, (cid, data))| {
-        let (bitswap, cid, data, first) = (bitswap.clone(), *cid, data.clone(), peers[number % 3]);
+        let bitswap = bitswap.clone();
+        let cid = *cid;
+        let data = data.clone();
+        let first = peers[number % 3];
         tokio::spawn(async move { bitswap.fetch(cid, Some(first), LIMIT).await.as_ref() == Ok(&data) })
     });
     let fetches = join_all(fetches.collect::<Vec<_>>());

@@ -32,7 +32,8 @@ async fn a_slow_message_closes_its_stream_and_silence_does_not() {
     let (me, bitswap) = network.start(&Store::of(&[]));
     let peer = network.play();
     network.connect(me, peer.me);
-    let (mut silent, mut slow) = (peer.open(me), peer.open(me));
+    let mut silent = peer.open(me);
+    let mut slow = peer.open(me);
     slow.write_all(&[0x80, 0x80, 0x02, 0]).await.unwrap();
     assert_eq!(slow.read(&mut [0]).await.unwrap(), 0);
     assert_eq!(bitswap.counters().streams_slow.get(), 1);
@@ -44,7 +45,8 @@ async fn slow_long_messages_of_one_peer_do_not_block_another_peer() {
     let network = Network::new();
     let wanted = block(&[], 1, 3_000_000);
     let (me, bitswap) = network.start(&Store::of(&[]));
-    let (greedy, good) = (network.play(), network.play());
+    let greedy = network.play();
+    let good = network.play();
     network.connect(me, greedy.me);
     network.connect(me, good.me);
     let mut streams: Vec<_> = (0..MAX_STREAMS).map(|_| greedy.open(me)).collect();

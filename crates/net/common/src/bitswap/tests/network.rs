@@ -88,7 +88,8 @@ fn put_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
 
 /// Makes a block of the DAG (internals/wire-protocol.md#blocks) with at least `size` bytes. `salt` makes it unique.
 pub(super) fn block(links: &[Cid], salt: u64, size: usize) -> (Cid, Vec<u8>) {
-    let (mut node, mut data) = (Vec::new(), salt.to_be_bytes().to_vec());
+    let mut node = Vec::new();
+    let mut data = salt.to_be_bytes().to_vec();
     for link in links {
         let mut entry = Vec::new();
         put_bytes(&mut entry, 1, &link.to_bytes());
@@ -239,7 +240,8 @@ impl Network {
 
     fn open(&self, from: PeerId, to: PeerId) -> Result<(StreamProtocol, BoxedStream), OpenError> {
         let (near, far) = tokio::io::duplex(PIPE);
-        let (near, far): (BoxedStream, BoxedStream) = (Box::pin(near.compat()), Box::pin(far.compat()));
+        let near: BoxedStream = Box::pin(near.compat());
+        let far: BoxedStream = Box::pin(far.compat());
         let mut nodes = self.nodes.lock();
         let node = nodes.get_mut(&to).ok_or(OpenError::NotConnected("unknown".into()))?;
         if let Some(refusal) = &node.refusal {

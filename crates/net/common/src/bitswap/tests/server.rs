@@ -12,7 +12,9 @@ const LIMIT: Duration = Duration::from_secs(60);
 #[tokio::test(start_paused = true)]
 async fn every_kind_of_want_gets_its_answer() {
     let network = Network::new();
-    let (small, large, missing) = (block(&[], 1, 1000), block(&[], 2, 1100), block(&[], 3, 10));
+    let small = block(&[], 1, 1000);
+    let large = block(&[], 2, 1100);
+    let missing = block(&[], 3, 10);
     let (me, _) = network.start(&Store::of(&[small.clone(), large.clone()]));
     let mut peer = network.play();
     network.connect(me, peer.me);
@@ -39,7 +41,8 @@ async fn every_kind_of_want_gets_its_answer() {
 async fn peers_of_old_versions_get_blocks_only() {
     for protocol in 1..4 {
         let network = Network::new();
-        let (large, missing) = (block(&[], 1, 5000), block(&[], 2, 10));
+        let large = block(&[], 1, 5000);
+        let missing = block(&[], 2, 10);
         let (me, _) = network.start(&Store::of(std::slice::from_ref(&large)));
         let mut old = network.play();
         network.set_protocol(old.me, protocol);
@@ -53,7 +56,8 @@ async fn peers_of_old_versions_get_blocks_only() {
 #[tokio::test(start_paused = true)]
 async fn a_want_is_remembered_until_the_block_is_announced() {
     let network = Network::new();
-    let (wanted, store) = (block(&[], 1, 100_000), Store::of(&[]));
+    let wanted = block(&[], 1, 100_000);
+    let store = Store::of(&[]);
     let (peer, server) = network.start(&store);
     let (me, bitswap) = network.start(&Store::of(&[]));
     network.connect(me, peer);
@@ -72,7 +76,9 @@ async fn a_want_is_remembered_until_the_block_is_announced() {
 #[tokio::test(start_paused = true)]
 async fn a_cancelled_want_is_forgotten() {
     let network = Network::new();
-    let (dropped, kept, store) = (block(&[], 1, 10), block(&[], 2, 10), Store::of(&[]));
+    let dropped = block(&[], 1, 10);
+    let kept = block(&[], 2, 10);
+    let store = Store::of(&[]);
     let (me, server) = network.start(&store);
     let mut peer = network.play();
     network.connect(me, peer.me);
@@ -151,7 +157,9 @@ async fn large_answers_are_split_into_messages() {
     let mut cids: Vec<_> = blocks.iter().map(|(cid, _)| *cid).collect();
     cids.push(too_large.0);
     peer.send_wants(me, &cids, WantKind::Block).await;
-    let (mut got, mut most, mut lacks) = (Vec::new(), 0, 0);
+    let mut got = Vec::new();
+    let mut most = 0;
+    let mut lacks = 0;
     while got.len() < blocks.len() || lacks == 0 {
         let message = peer.receive().await.unwrap();
         most = most.max(message.blocks.len());
@@ -211,7 +219,8 @@ async fn blocks_read_only_to_answer_have_are_bounded_too() {
 #[tokio::test(start_paused = true)]
 async fn a_late_read_of_an_ended_session_does_not_change_the_next_one() {
     let network = Network::new();
-    let (wanted, store) = (block(&[], 1, 10), Store::of(&[]));
+    let wanted = block(&[], 1, 10);
+    let store = Store::of(&[]);
     let (me, server) = network.start(&store);
     let mut peer = network.play();
     network.connect(me, peer.me);

@@ -17,7 +17,8 @@ fn cids(count: usize) -> Vec<Cid> {
 }
 
 async fn answers(asker: &Bitswap, peer: PeerId, cids: &[Cid], kind: WantKind) -> Vec<Answer> {
-    let (mut arriving, mut all) = (asker.ask(peer, cids, kind).await.unwrap(), vec![None; cids.len()]);
+    let mut arriving = asker.ask(peer, cids, kind).await.unwrap();
+    let mut all = vec![None; cids.len()];
     while let Some((place, answer)) = arriving.next().await {
         all[place] = Some(answer);
     }
@@ -33,11 +34,12 @@ async fn blocks_of_every_version_codec_and_hash_are_exchanged() {
         (Cid::new_v1(0x0129, multihash(0x13, 20, &data(2)).unwrap()), data(2)),
     ];
     let network = Network::new();
-    let ((holder, _), (me, asker)) =
-        (network.start_public(&Store::of(&blocks), 0), network.start_public(&Arc::default(), 0));
+    let (holder, _) = network.start_public(&Store::of(&blocks), 0);
+    let (me, asker) = network.start_public(&Arc::default(), 0);
     network.connect(holder, me);
     let wanted = [blocks[0].0, blocks[1].0, blocks[2].0, cids(1)[0]];
-    let [has, sent] = [|_| Answer::Has, |salt| Answer::Block(vec![salt; 2000].into())];
+    let has: fn(u8) -> Answer = |_| Answer::Has;
+    let sent: fn(u8) -> Answer = |salt| Answer::Block(vec![salt; 2000].into());
     for (kind, answer) in [(WantKind::Have, has), (WantKind::Block, sent)] {
         assert_eq!(
             answers(&asker, holder, &wanted, kind).await,
@@ -49,7 +51,8 @@ async fn blocks_of_every_version_codec_and_hash_are_exchanged() {
 #[tokio::test(start_paused = true)]
 async fn a_wrong_block_is_no_answer_and_a_dropped_request_is_cancelled() {
     let network = Network::new();
-    let ((me, asker), mut liar) = (network.start_public(&Arc::default(), 0), network.play());
+    let (me, asker) = network.start_public(&Arc::default(), 0);
+    let mut liar = network.play();
     network.connect(me, liar.me);
     let cid = cids(1)[0];
     let mut arriving = asker.ask(liar.me, &[cid], WantKind::Block).await.unwrap();
@@ -64,11 +67,13 @@ async fn a_wrong_block_is_no_answer_and_a_dropped_request_is_cancelled() {
 #[tokio::test(start_paused = true)]
 async fn a_provider_may_close_its_half_of_each_stream_at_once_as_helia_does() {
     let network = Network::new();
-    let ((me, asker), mut helia) = (network.start_public(&Arc::default(), 0), network.play());
+    let (me, asker) = network.start_public(&Arc::default(), 0);
+    let mut helia = network.play();
     network.connect(me, helia.me);
     for (cid, data) in (0..2).map(|salt| block(&[], salt, 8)) {
         let mut arriving = asker.ask(helia.me, &[cid], WantKind::Block).await.unwrap();
-        let (mut stream, mut wants) = (helia.accept().await, Vec::new());
+        let mut stream = helia.accept().await;
+        let mut wants = Vec::new();
         stream.close().await.unwrap();
         assert_ne!(stream.read_to_end(&mut wants).await.unwrap(), 0);
         helia.send_blocks(me, &[(cid, data.clone())]).await;
@@ -79,7 +84,8 @@ async fn a_provider_may_close_its_half_of_each_stream_at_once_as_helia_does() {
 #[tokio::test(start_paused = true)]
 async fn a_reader_may_open_the_fifty_streams_of_helia_but_not_any_number() {
     let network = Network::new();
-    let ((holder, server), helia) = (network.start_public(&Arc::default(), 0), network.play());
+    let (holder, server) = network.start_public(&Arc::default(), 0);
+    let helia = network.play();
     network.connect(holder, helia.me);
     let mut streams = Vec::from_iter((0..50).map(|_| helia.open(holder)));
     assert_eq!(server.counters().streams_refused.get(), 0);
@@ -91,8 +97,8 @@ async fn a_reader_may_open_the_fifty_streams_of_helia_but_not_any_number() {
 async fn one_request_brings_a_bounded_number_of_bytes() {
     let blocks: Vec<_> = (0..12).map(|salt| block(&[], salt, 1 << 20)).collect();
     let network = Network::new();
-    let ((holder, _), (me, asker)) =
-        (network.start_public(&Store::of(&blocks), 0), network.start_public(&Arc::default(), 0));
+    let (holder, _) = network.start_public(&Store::of(&blocks), 0);
+    let (me, asker) = network.start_public(&Arc::default(), 0);
     network.connect(holder, me);
     let wanted: Vec<_> = blocks.iter().map(|(cid, _)| *cid).collect();
     let answers = answers(&asker, holder, &wanted, WantKind::Block).await;
@@ -101,19 +107,22 @@ async fn one_request_brings_a_bounded_number_of_bytes() {
 
 #[tokio::test(start_paused = true)]
 async fn a_flood_of_wants_is_cut_and_gets_only_its_share_of_a_capped_upload() {
-    let (network, store) = (Network::new(), Store::with_every_block(64 << 10));
+    let network = Network::new();
+    let store = Store::with_every_block(64 << 10);
     let blocks: Vec<_> = (0..16).map(|salt| block(&[], 1 << 32 | salt, 64 << 10)).collect();
     blocks.iter().for_each(|block| store.put(block));
-    let ((holder, server), (me, asker)) =
-        (network.start_public(&store, 1 << 20), network.start_public(&Arc::default(), 0));
-    let (mut greedy, deaf) = (network.play(), network.play());
+    let (holder, server) = network.start_public(&store, 1 << 20);
+    let (me, asker) = network.start_public(&Arc::default(), 0);
+    let mut greedy = network.play();
+    let deaf = network.play();
     for peer in [me, greedy.me, deaf.me] {
         network.connect(holder, peer);
     }
     greedy.send_wants(holder, &cids(MAX_DUE + MAX_ASKED), WantKind::Block).await;
     deaf.send_wants(holder, &cids(MAX_DUE), WantKind::Block).await;
     until(|| server.counters().wants_dropped.get() >= MAX_ASKED as u64).await;
-    let (began, mut taken) = (Instant::now(), 0);
+    let began = Instant::now();
+    let mut taken = 0;
     let wanted: Vec<_> = blocks.iter().map(|(cid, _)| *cid).collect();
     tokio::select! {
         answers = answers(&asker, holder, &wanted, WantKind::Block) => assert!(!answers.contains(&Answer::Lacks)),

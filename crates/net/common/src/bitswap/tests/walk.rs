@@ -23,7 +23,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 /// Fetches a chain block by block and returns its length.
 async fn walk(bitswap: &Bitswap, head: Cid, first: PeerId) -> usize {
-    let (mut next, mut count) = (Some(head), 0);
+    let mut next = Some(head);
+    let mut count = 0;
     while let Some(cid) = next {
         let data = bitswap.fetch(cid, Some(first), LIMIT).await.unwrap();
         count += 1;
@@ -71,7 +72,8 @@ async fn blocks_are_sent_ahead_only_to_a_rust_peer_that_walks() {
     let network = Network::new();
     let blocks = chain(300, 200);
     let (me, server) = network.start(&Store::of(&blocks));
-    let (mut friend, mut stranger) = (network.play(), network.play());
+    let mut friend = network.play();
+    let mut stranger = network.play();
     network.connect_ours(me, friend.me);
     network.connect(me, stranger.me);
     for (cid, _) in &blocks[..20] {

@@ -22,7 +22,8 @@ async fn keys_arrive_on_a_tiny_network_and_on_one_with_an_empty_half() {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_root_overtakes_the_backlog() {
-    let (world, keys) = (World::new(4000, 3000, |_| true), in_memory());
+    let world = World::new(4000, 3000, |_| true);
+    let keys = in_memory();
     let pinning = async {
         sleep(Duration::from_secs(30)).await;
         world.node.0.store(3001, Relaxed);
@@ -39,7 +40,8 @@ async fn a_new_root_overtakes_the_backlog() {
 
 #[tokio::test(start_paused = true)]
 async fn blocks_that_are_denied_or_gone_are_not_announced() {
-    let (world, keys) = (World::new(5, 3, |_| true), in_memory());
+    let world = World::new(5, 3, |_| true);
+    let keys = in_memory();
     keys.on_stored(&[cid(3)]);
     world.run(&keys, Denylist::of(&format!("/ipfs/{}", cid(1))), 21 * HOUR).await;
     let announced: Vec<_> = world.last.iter().map(|last| last.load(Relaxed) > 0).collect();
@@ -48,7 +50,8 @@ async fn blocks_that_are_denied_or_gone_are_not_announced() {
 
 #[tokio::test(start_paused = true)]
 async fn dead_servers_do_not_hold_up_new_keys_on_a_large_network() {
-    let (world, keys) = (World::new(4000, 10_000, |_| true), in_memory());
+    let world = World::new(4000, 10_000, |_| true);
+    let keys = in_memory();
     world.run(&keys, Denylist::default(), Duration::from_mins(5)).await;
     assert_eq!(world.last.iter().filter(|last| last.load(Relaxed) > 0).count(), 10_000);
     world.assert_watched_keys_arrived();

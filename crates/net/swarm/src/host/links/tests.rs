@@ -47,7 +47,8 @@ impl Fixture {
 
 #[test]
 fn a_silent_connection_is_closed_only_for_an_unlimited_one_that_works() {
-    let (mut links, relay) = (Fixture::with(&[Path::Direct]), PeerId::random());
+    let mut links = Fixture::with(&[Path::Direct]);
+    let relay = PeerId::random();
     assert_eq!((links.run(SILENT_TICKS, &[]), links.path()), (vec![], Some(Path::Direct)));
     assert_eq!((links.run(1, &[]), links.path()), (vec![], None));
     links.connect(Path::Limited(relay));
@@ -88,7 +89,8 @@ fn the_oldest_of_too_many_connections_is_closed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_direct_path_that_keeps_stalling_gives_way_to_a_relay_for_a_while() {
-    let (mut links, relayed) = (Fixture::with(&[Path::Direct]), Path::Relayed(PeerId::random()));
+    let mut links = Fixture::with(&[Path::Direct]);
+    let relayed = Path::Relayed(PeerId::random());
     for stalled in [0, 1] {
         links.run(SILENT_TICKS + 1, &[]);
         links.connect(Path::Direct);

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn volunteers_cannot_take_the_slots_of_others() {
-        let (mut admission, greedy) = (Admission::default(), PeerId::random());
+        let mut admission = Admission::default();
+        let greedy = PeerId::random();
         let of_one = Vec::from_iter(from_fn(|| admission.admit(vec![greedy])));
         let of_many = Vec::from_iter(from_fn(|| admission.admit(vec![PeerId::random()])));
         assert_eq!((of_one.len(), of_many.len()), (8 + 8, 56 + 24));

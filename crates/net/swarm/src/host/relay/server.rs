@@ -87,7 +87,8 @@ impl RelayServer {
 
     /// Nothing is stored, because circuits need no reservation here. It only gives the peer an address to advertise.
     fn reserve(&self) -> Hop {
-        let (state, own) = (self.host.shared.state.lock(), Protocol::P2p(self.host.local_peer()));
+        let state = self.host.shared.state.lock();
+        let own = Protocol::P2p(self.host.local_peer());
         let public = state.advertised.iter().filter(|address| {
             routing::is_public(address) && (state.is_public || state.listening.contains(address))
         });
@@ -113,12 +114,13 @@ impl RelayServer {
             .admit(self.untrusted(ends).collect())
             .ok_or(Status::ResourceLimitExceeded)?;
         let circuit = Circuit { ends, slot };
-        // 0.5.0 accepts a circuit only on the connection that has carried its reservation.
+        // A connection may be dead without having fallen silent yet.
         for connection in connections {
             let offer = async {
                 let opened = self.host.open_on(destination, Some(connection), STOP).await;
                 let (_, mut stream) = opened.map_err(io::Error::other)?;
-                let (kind, peer) = (StopKind::Connect.into(), Some(Peer::new(source)));
+                let kind = StopKind::Connect.into();
+                let peer = Some(Peer::new(source));
                 write(&mut stream, Stop { kind, peer, limit: circuit.limit(), status: None }).await?;
                 Ok((read::<Stop>(&mut stream).await?.status(), stream))
             };
@@ -141,8 +143,8 @@ impl RelayServer {
     ) -> io::Result<()> {
         let limit = circuit.limit();
         within(REQUEST_TIMEOUT, write(&mut source, Hop { limit, ..status(Status::Ok) })).await?;
-        let ((from_source, to_source), (from_destination, to_destination)) =
-            (source.split(), destination.split());
+        let (from_source, to_source) = source.split();
+        let (from_destination, to_destination) = destination.split();
         let bytes = limit.map_or(u64::MAX, |limit| limit.bytes);
         tokio::select! {
             ended = self.forward(circuit, from_source.take(bytes), to_destination) => ended,

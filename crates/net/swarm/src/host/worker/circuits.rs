@@ -42,7 +42,8 @@ impl Worker {
 
     /// Returns an untried relay with its circuit addresses: a connected one, or else one in the addresses of `peer`.
     fn next_relay(&self, peer: &PeerId) -> Option<(PeerId, Vec<Multiaddr>)> {
-        let (attempt, state) = (self.dialling.attempts.get(peer)?, self.shared.state.lock());
+        let attempt = self.dialling.attempts.get(peer)?;
+        let state = self.shared.state.lock();
         if attempt.is_direct_only || state.links.working_paths(peer).any(|path| !path.is_limited()) {
             return None;
         }

@@ -42,10 +42,12 @@ impl Worker {
     ) {
         let (ConnectedPoint::Dialer { address, .. } | ConnectedPoint::Listener { local_addr: address, .. }) =
             endpoint;
-        let (relay, inbound) = (relay_of(address).map(|(relay, _)| relay), endpoint.is_listener());
+        let relay = relay_of(address).map(|(relay, _)| relay);
+        let inbound = endpoint.is_listener();
         {
             let mut state = self.shared.state.lock();
-            let (remote, secrets) = (endpoint.get_remote_address(), self.shared.secrets.as_ref());
+            let remote = endpoint.get_remote_address();
+            let secrets = self.shared.secrets.as_ref();
             state
                 .secrets_used
                 .extend(secrets.and_then(|secrets| Some((peer, secrets.used_at(remote).pop()?))));
@@ -60,7 +62,8 @@ impl Worker {
                 state.book.connected(peer, (!inbound && relay.is_none()).then_some(address));
             }
         }
-        let (remote, since) = (endpoint.get_remote_address().clone(), Instant::now());
+        let remote = endpoint.get_remote_address().clone();
+        let since = Instant::now();
         let received = self.shared.counters.sockets.of(&remote);
         self.connections.insert(
             id,

@@ -157,7 +157,8 @@ mod tests {
 
     #[test]
     fn a_configured_peer_is_dialled_every_five_minutes_even_when_no_connection_is_missing() {
-        let (start, mut book) = (Instant::now(), AddressBook::default());
+        let start = Instant::now();
+        let mut book = AddressBook::default();
         let [configured, connected, known] = [(); 3].map(|()| PeerId::random());
         for (peer, port, must) in [(configured, 1, true), (connected, 2, true), (known, 3, false)] {
             let address = format!("/ip4/192.0.2.1/tcp/{port}").parse().unwrap();
@@ -177,7 +178,8 @@ mod tests {
 
     #[test]
     fn every_thirty_seconds_as_many_known_peers_are_dialled_as_are_missing() {
-        let (start, mut book) = (Instant::now(), AddressBook::default());
+        let start = Instant::now();
+        let mut book = AddressBook::default();
         for port in 1..=5 {
             let address = format!("/ip4/192.0.2.1/tcp/{port}").parse().unwrap();
             book.add_addresses(PeerId::random(), &[address], LAST_RANK, false);

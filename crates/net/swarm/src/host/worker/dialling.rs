@@ -61,7 +61,8 @@ impl Worker {
             let attempt = self.dialling.attempts.entry(peer).or_insert_with(|| Attempt::new(Vec::new()));
             attempt.found.extend(addresses.iter().map(without_peer));
             attempt.waiters.push(reply);
-            (attempt.is_direct_only, attempt.may_query_tables) = (false, true);
+            attempt.is_direct_only = false;
+            attempt.may_query_tables = true;
             self.advance(peer);
         }
     }

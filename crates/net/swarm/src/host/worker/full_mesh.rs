@@ -79,7 +79,8 @@ impl FullMesh {
 
     /// Takes an accepted metric, and returns whether to forward it.
     pub(super) fn on_metric(&mut self, metric: Metric, sent_to: SentTo, now: UnixMillis) -> bool {
-        let (lifetime, key) = (metric.expires.millis().since(now), (metric.peer, metric.name));
+        let lifetime = metric.expires.millis().since(now);
+        let key = (metric.peer, metric.name);
         if sent_to != SentTo::Unknown {
             // Its author renews it after half of its lifetime.
             self.due.insert(key, now.plus(lifetime * 2 / 3));
@@ -132,10 +133,13 @@ mod tests {
     /// the last second in which one was forwarded.
     fn last_forwarded(phase: u64, dead: std::ops::Range<u64>, is_first_a_go_peer: bool) -> u64 {
         let ids = [(); PEERS].map(|()| PeerId::random());
-        let (mut peers, trailer) = (ids.map(|_| FullMesh::default()), trailer(ids.to_vec(), PEERS));
-        let (mut expiry, mut last) = ([[30; PEERS]; PEERS], 0);
+        let mut peers = ids.map(|_| FullMesh::default());
+        let trailer = trailer(ids.to_vec(), PEERS);
+        let mut expiry = [[30; PEERS]; PEERS];
+        let mut last = 0;
         for (second, author) in (0..220).flat_map(|second| (0..PEERS).map(move |author| (second, author))) {
-            let (now, expires) = (UnixMillis(1000 * second), second as u8 + 30);
+            let now = UnixMillis(1000 * second);
+            let expires = second as u8 + 30;
             let mut sent = peers[author].on_tick(now);
             if (second + phase * author as u64).is_multiple_of(15) {
                 let trailer = trailer.filter(|_| author > 0 || !is_first_a_go_peer);
@@ -175,8 +179,10 @@ mod tests {
     #[test]
     fn a_peer_that_joins_has_only_the_metrics_forwarded_that_miss_somebody() {
         let ids = [(); PEERS].map(|()| PeerId::random());
-        let (all, earlier) = (trailer(ids.to_vec(), PEERS), trailer(ids[1..].to_vec(), PEERS));
-        let (mut peer, now) = (FullMesh::default(), UnixMillis(1000));
+        let all = trailer(ids.to_vec(), PEERS);
+        let earlier = trailer(ids[1..].to_vec(), PEERS);
+        let mut peer = FullMesh::default();
+        let now = UnixMillis(1000);
         peer.on_publish(metric(ids[1], 30), vec![30], all);
         assert!(peer.on_metric(metric(ids[2], 30), SentTo::of(&earlier.unwrap(), all), now));
         assert!(!peer.on_metric(metric(ids[3], 30), SentTo::of(&all.unwrap(), all), now));

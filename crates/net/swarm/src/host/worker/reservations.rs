@@ -1,5 +1,5 @@
 //! Decides at which relays this peer makes reservations. They give it addresses to advertise while it cannot be dialled,
-//! which Go peers, 0.5.0 and peers without a common relay need.
+//! which Go peers and peers without a common relay need.
 
 use cluster_core::{Multiaddr, PeerId};
 use std::{
@@ -12,8 +12,8 @@ const MAX_RESERVATIONS: usize = 2;
 /// Delay before retrying a relay that refused.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
-/// A reservation lasts an hour, but 0.5.0 drops it when the connection that carried it is replaced.
-const RENEW_AFTER: Duration = Duration::from_mins(2);
+/// A reservation lasts an hour.
+const RENEW_AFTER: Duration = Duration::from_mins(30);
 
 #[derive(Debug, Default)]
 pub(super) struct Reservations {
@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn two_reservations_are_kept_while_they_are_needed() {
-        let (mut reservations, now) = (Reservations::default(), Instant::now());
+        let mut reservations = Reservations::default();
+        let now = Instant::now();
         let mut relays = [(); 3].map(|()| PeerId::random());
         relays.sort_unstable();
         relays.into_iter().for_each(|relay| reservations.add_relay(relay));

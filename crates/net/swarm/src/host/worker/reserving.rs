@@ -42,7 +42,8 @@ impl Worker {
 
     pub(super) fn on_reservation(&mut self, relay: PeerId, granted: io::Result<Vec<Multiaddr>>) {
         tracing::debug!(target: "swarm", %relay, ?granted, "asked a relay for a reservation");
-        let (before, now) = (self.reservations.addresses(), Instant::now());
+        let before = self.reservations.addresses();
+        let now = Instant::now();
         self.reservations.on_reply(&relay, granted.unwrap_or_default(), now);
         if self.reservations.addresses() != before {
             self.advertise_addresses();

@@ -51,7 +51,8 @@ fn read_all(
     stream: impl AsyncRead + Unpin,
     mut skips: impl FnMut() -> bool,
 ) -> (Vec<Frame>, Result<(), FrameError>) {
-    let (mut frames, mut reader) = (Vec::new(), FrameReader::new(stream));
+    let mut frames = Vec::new();
+    let mut reader = FrameReader::new(stream);
     let reading = async {
         while let Some(Header { length, number, kind }) = reader.header().await? {
             let body = if skips() {

@@ -8,7 +8,8 @@ fn push(lane: &Lane, request: &[u8]) -> Queued {
 
 /// Takes the frames of all requests that may be sent now.
 fn take_frames(lane: &Lane) -> Vec<u8> {
-    let (mut all, mut frames) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut frames = Vec::new();
     loop {
         frames.clear();
         lane.fill(&mut frames);
@@ -26,7 +27,8 @@ fn is_not_sent(answer: Result<CallResult, oneshot::error::TryRecvError>) -> bool
 #[test]
 fn requests_are_sent_in_order_and_answers_reach_their_callers() {
     let lane = Lane::new(RaftLane::Log);
-    let (mut first, mut second) = (push(&lane, b"1"), push(&lane, b"22"));
+    let mut first = push(&lane, b"1");
+    let mut second = push(&lane, b"22");
     assert!(first.start && !second.start, "one task for both");
     assert!(!lane.has(first.number), "it was not sent yet");
     let mut expected = Vec::new();

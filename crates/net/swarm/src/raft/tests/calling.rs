@@ -45,7 +45,8 @@ fn numbered(number: usize) -> Vec<u8> {
 #[tokio::test(start_paused = true)]
 async fn requests_arrive_in_the_order_of_their_first_poll() {
     let members = Members::new();
-    let (wire, peer) = (Wire::to(members.clone()), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let peer = PeerId::random();
     let client = client(wire.clone());
     let mut calls: Vec<_> =
         (0..1000).map(|number| client.call(peer, RaftLane::Log, numbered(number))).collect();
@@ -61,7 +62,8 @@ async fn requests_arrive_in_the_order_of_their_first_poll() {
 #[tokio::test(start_paused = true)]
 async fn when_a_stream_breaks_callers_learn_whether_their_request_was_sent_and_none_arrives_twice() {
     let members = Members::silent();
-    let (wire, peer) = (Wire::to(members.clone()), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let peer = PeerId::random();
     let client = client(wire.clone());
     let calls =
         join_all((0..MAX_IN_FLIGHT + 100).map(|number| client.call(peer, RaftLane::Log, numbered(number))));
@@ -84,7 +86,8 @@ async fn when_a_stream_breaks_callers_learn_whether_their_request_was_sent_and_n
 #[tokio::test(start_paused = true)]
 async fn a_stream_that_worked_is_opened_again_without_a_pause() {
     let members = Members::new();
-    let (wire, peer) = (Wire::to(members.clone()), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let peer = PeerId::random();
     let client = client(wire.clone());
     for round in 1..=5 {
         assert!(client.call(peer, RaftLane::Log, numbered(round)).await.is_ok(), "{round}");
@@ -97,7 +100,8 @@ async fn a_stream_that_worked_is_opened_again_without_a_pause() {
 
 #[tokio::test(start_paused = true)]
 async fn an_unreachable_peer_is_tried_less_and_less_and_at_once_when_it_connects() {
-    let (wire, peer) = (Wire::to(Members::new()), PeerId::random());
+    let wire = Wire::to(Members::new());
+    let peer = PeerId::random();
     wire.broken.store(true, Ordering::Relaxed);
     let client = client(wire.clone());
     let began = Instant::now();
@@ -120,7 +124,9 @@ async fn an_unreachable_peer_is_tried_less_and_less_and_at_once_when_it_connects
 #[tokio::test(start_paused = true)]
 async fn calls_to_a_peer_end_when_it_disconnects_even_if_the_stream_does_not() {
     let members = Members::silent();
-    let (wire, peer, other) = (Wire::to(members.clone()), PeerId::random(), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let peer = PeerId::random();
+    let other = PeerId::random();
     let client = client(wire.clone());
     let mut call = client.call(peer, RaftLane::Log, b"ask".to_vec());
     assert!(poll!(&mut call).is_pending());
@@ -137,7 +143,9 @@ async fn calls_to_a_peer_end_when_it_disconnects_even_if_the_stream_does_not() {
 #[tokio::test(start_paused = true)]
 async fn a_request_does_not_wait_for_other_peers_or_lanes() {
     let members = Members::silent();
-    let (wire, silent, peer) = (Wire::to(members.clone()), PeerId::random(), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let silent = PeerId::random();
+    let peer = PeerId::random();
     *wire.silent.lock() = Some(silent);
     let client = client(wire.clone());
     let mut stuck = client.call(silent, RaftLane::Log, Vec::new());
@@ -160,7 +168,8 @@ async fn a_request_does_not_wait_for_other_peers_or_lanes() {
 #[tokio::test(start_paused = true)]
 async fn dropping_a_call_withdraws_its_request_if_it_was_not_sent() {
     let members = Members::silent();
-    let (wire, peer) = (Wire::to(members.clone()), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let peer = PeerId::random();
     let client = client(wire.clone());
     let call = |text: &[u8]| client.call(peer, RaftLane::Control, text.to_vec());
     let mut left = call(b"left");
@@ -172,7 +181,8 @@ async fn dropping_a_call_withdraws_its_request_if_it_was_not_sent() {
         assert!(poll!(one).is_pending());
     }
     members.wait_for(MAX_IN_FLIGHT).await;
-    let (mut taken_back, mut kept) = (call(b"taken back"), call(b"kept"));
+    let mut taken_back = call(b"taken back");
+    let mut kept = call(b"kept");
     assert!(poll!(&mut taken_back).is_pending() && poll!(&mut kept).is_pending());
     drop(taken_back);
     members.answers.add_permits(MAX_IN_FLIGHT + 1);
@@ -185,7 +195,8 @@ async fn dropping_a_call_withdraws_its_request_if_it_was_not_sent() {
 async fn requests_that_cannot_be_sent_fail_at_once() {
     let wire = Wire::to(Members::new());
     let stop = CancellationToken::new();
-    let (local, peer) = (PeerId::random(), PeerId::random());
+    let local = PeerId::random();
+    let peer = PeerId::random();
     let client = RaftClient::new(wire.clone(), local, stop.clone());
     assert!(is_not_sent(&client.call(local, RaftLane::Log, Vec::new()).await));
     assert!(is_not_sent(&client.call(peer, RaftLane::Log, vec![0; MAX_RAFT_MESSAGE + 1]).await));
@@ -199,7 +210,9 @@ async fn requests_that_cannot_be_sent_fail_at_once() {
 #[tokio::test(start_paused = true)]
 async fn stopping_the_swarm_ends_every_call() {
     let members = Members::silent();
-    let (wire, stop, peer) = (Wire::to(members.clone()), CancellationToken::new(), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let stop = CancellationToken::new();
+    let peer = PeerId::random();
     let client = RaftClient::new(wire, PeerId::random(), stop.clone());
     let stopping = async {
         members.wait_for(1).await;
@@ -212,7 +225,8 @@ async fn stopping_the_swarm_ends_every_call() {
 #[tokio::test(start_paused = true)]
 async fn after_a_refusal_the_stream_stays_open() {
     let members = Members::new();
-    let (wire, peer) = (Wire::to(members.clone()), PeerId::random());
+    let wire = Wire::to(members.clone());
+    let peer = PeerId::random();
     let client = client(wire.clone());
     members.strangers.lock().insert(wire.from);
     for _ in 0..3 {

@@ -147,8 +147,10 @@ async fn replaced_streams_leave_no_state_behind() {
 async fn a_disconnected_peer_leaves_no_state_behind_even_if_its_stream_was_not_read() {
     let members = Members::silent();
     let server = server(members.clone());
-    let (peer, other) = (PeerId::random(), PeerId::random());
-    let (mut stream, mut others) = (connect(&server, peer), connect(&server, other));
+    let peer = PeerId::random();
+    let other = PeerId::random();
+    let mut stream = connect(&server, peer);
+    let mut others = connect(&server, other);
     flood(&mut stream, 1, b"x").await;
     others.write_all(&request(1, b"x")).await.unwrap();
     members.wait_for(MAX_IN_FLIGHT + 1).await;

@@ -28,7 +28,6 @@ use cluster_core::{
         ipfs_connector::RepoStat,
         rpc::{CallError, Confirmation, Holdings},
     },
-    tables::Rows,
 };
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use libp2p::StreamProtocol;
@@ -305,10 +304,6 @@ impl PeerCalls for RemotePeer {
 
     fn holdings(&self) -> BoxFuture<'_, Result<Holdings, CallError>> {
         self.call(Call::with_empty_struct(Method::ClusterHoldings), ANSWER_LIMIT).boxed()
-    }
-
-    fn exchange_facts(&self, _: PeerId, facts: Rows) -> BoxFuture<'_, Result<Rows, CallError>> {
-        self.call(Call::new(Method::ClusterExchangeFacts, |to| facts.write(to)), ANSWER_LIMIT).boxed()
     }
 
     fn recover(&self, key: PinKey) -> BoxFuture<'_, Result<LocalPinStatus, CallError>> {

@@ -429,7 +429,8 @@ fn connected(peer: FakePeer, trusted: bool) -> Arc<dyn PeerCalls> {
 async fn client_and_server_understand_each_other() {
     let mut peer = FakePeer::new();
     peer.statuses = (0..5000).map(status).collect();
-    let (statuses, garbage) = (peer.statuses.clone(), peer.garbage.clone());
+    let statuses = peer.statuses.clone();
+    let garbage = peer.garbage.clone();
     let blocks = [1, 2, 3].map(|byte| {
         UploadMessage::Block(ContentBlock { cid: lengthen(&cid_1()), data: vec![byte; 1 << 20].into() })
     });
@@ -467,28 +468,21 @@ async fn client_and_server_understand_each_other() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_upload_names_its_roots_as_far_as_the_other_peer_understands() {
+async fn an_upload_names_its_roots() {
     let cid = lengthen(&cid_1());
     let block = UploadMessage::Block(ContentBlock { cid, data: vec![7].into() });
     let [whole, partial] = [false, true].map(|is_partial| UploadMessage::Root { cid, is_partial });
-    // A server that is told that the caller speaks Go's protocol knows no sessions, like version 0.3.0.
-    let received = async |protocol: libp2p::StreamProtocol, sent: &[&UploadMessage]| {
-        let ((calls, mut ends), peer) = (calls_to(peer_a()), Arc::new(FakePeer::new()));
-        let server = RpcServer::new(peer.clone(), Arc::new(|_| true), false);
-        tokio::spawn(async move {
-            while let Some(Opened { far, .. }) = ends.recv().await {
-                server.serve(peer_b(), protocol.clone(), boxed(far)).await;
-            }
-        });
-        calls.upload(stream::iter(Vec::from_iter(sent.iter().copied().cloned())).boxed()).await.unwrap();
-        std::mem::take(&mut *peer.stored.lock())
-    };
-    let all = [block.clone(), whole.clone(), partial.clone()];
-    assert_eq!(received(OUR_PROTOCOL, &all.each_ref()).await, all);
-    assert_eq!(received(GO_PROTOCOL, &[&block, &whole]).await, all[..1]);
-    assert_eq!(received(GO_PROTOCOL, &[&block, &partial]).await, [block.clone(), partial]);
-    let several = received(GO_PROTOCOL, &[&block, &whole, &whole]).await;
-    assert!(matches!(&several[1..], [UploadMessage::Block(last)] if last.cid != cid), "{several:?}");
+    let all = [block, whole, partial];
+    let (calls, mut ends) = calls_to(peer_a());
+    let peer = Arc::new(FakePeer::new());
+    let server = RpcServer::new(peer.clone(), Arc::new(|_| true), false);
+    tokio::spawn(async move {
+        while let Some(Opened { far, .. }) = ends.recv().await {
+            server.serve(peer_b(), OUR_PROTOCOL, boxed(far)).await;
+        }
+    });
+    calls.upload(stream::iter(all.clone()).boxed()).await.unwrap();
+    assert_eq!(*peer.stored.lock(), all);
 }
 
 #[tokio::test(start_paused = true)]

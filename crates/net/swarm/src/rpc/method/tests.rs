@@ -91,7 +91,6 @@ fn kinds_and_policies_match_the_reference() {
         unlisted,
         [
             &Method::ClusterAsk,
-            &Method::ClusterExchangeFacts,
             &Method::ClusterHoldings,
             &Method::TrackerConfirm,
             &Method::TrackerStatusAllAfter,

@@ -356,7 +356,8 @@ async fn a_unary_method_ends_when_its_caller_closes_or_disconnects() {
     for disconnects in [false, true] {
         let mut peer = FakePeer::new();
         peer.behaviour = Behaviour::Hangs;
-        let (started, abandoned) = (peer.started.clone(), peer.abandoned.clone());
+        let started = peer.started.clone();
+        let abandoned = peer.abandoned.clone();
         let server = server(peer);
         let (near, mut far) = duplex(1 << 16);
         let serve = tokio::spawn(async move { server.serve(peer_b(), GO_PROTOCOL, boxed(near)).await });

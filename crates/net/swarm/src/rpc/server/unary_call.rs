@@ -10,7 +10,6 @@ use cluster_core::ports::content::UploadMessage;
 use cluster_core::{
     Cid, PeerId, Pin, PinKey, PinKind,
     ports::{PeerCalls, rpc::CallError},
-    tables::Rows,
 };
 use futures_util::{StreamExt, future::join_all, stream};
 
@@ -32,7 +31,6 @@ pub(super) enum UnaryCall {
     SwarmPeers,
     RepoStat,
     Holdings,
-    ExchangeFacts(Rows),
     CollectGarbage,
     ExchangeHeads(Vec<u8>),
     Reconcile(Vec<u8>),
@@ -64,7 +62,6 @@ impl UnaryCall {
             Method::IpfsSwarmPeers => |_| Ok(Self::SwarmPeers),
             Method::IpfsRepoStat => |_| Ok(Self::RepoStat),
             Method::ClusterHoldings => |_| Ok(Self::Holdings),
-            Method::ClusterExchangeFacts => |value| Ok(Self::ExchangeFacts(Wire::read(value)?)),
             Method::CrdtExchangeHeads => |value| Ok(Self::ExchangeHeads(Wire::read(value)?)),
             Method::CrdtReconcile => |value| Ok(Self::Reconcile(Wire::read(value)?)),
             Method::ClusterAsk => |value| Ok(Self::Ask(Wire::read(value)?)),
@@ -94,7 +91,6 @@ impl UnaryCall {
             Self::SwarmPeers => calls.ipfs_swarm_peers().await.map(encoded),
             Self::RepoStat => calls.repo_stat().await.map(encoded),
             Self::Holdings => calls.holdings().await.map(encoded),
-            Self::ExchangeFacts(facts) => calls.exchange_facts(caller, facts).await.map(encoded),
             Self::Reconcile(question) => calls.reconcile(caller, question).await.map(encoded),
             Self::Ask(question) => calls.ask(caller, question).await.map(encoded),
             Self::AbandonUpload(root) => calls.abandon_upload(root).await.map(encoded),

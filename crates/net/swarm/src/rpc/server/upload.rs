@@ -9,10 +9,7 @@ use crate::rpc::{
     response::{ErrorType, write_failure, write_success},
     wire::Wire,
 };
-use cluster_core::{
-    ports::{content::UploadMessage, rpc::CallError},
-    upload_notice::root_in_notice,
-};
+use cluster_core::ports::{content::UploadMessage, rpc::CallError};
 use futures_util::{
     StreamExt,
     future::{Either, select},
@@ -41,7 +38,8 @@ enum End {
 impl RpcServer {
     /// Passes the messages to the local peer. On success, the stream ends without a further reply.
     pub(super) async fn take_upload(&self, method: Method, stream: &mut CallStream) -> io::Result<()> {
-        let (id, mut answer) = (method.service_id(), Encoder::default());
+        let id = method.service_id();
+        let mut answer = Encoder::default();
         if method == Method::UploadSession {
             write_success(&mut answer, &id);
             ().write(&mut answer);
@@ -90,12 +88,8 @@ async fn read_messages(stream: &mut CallStream, sender: mpsc::Sender<UploadMessa
             Err(ReadError::Broken(error)) => return Err(End::Broken(error)),
             Err(error) => return Err(End::Bad(error.to_string())),
         };
-        let mut message = UploadMessage::read(value).map_err(|error| End::Bad(error.to_string()))?;
-        if let UploadMessage::Block(block) = &message
-            && let Some(cid) = root_in_notice(&block.cid)
-        {
-            message = UploadMessage::Root { cid, is_partial: true };
-        }
+        let message = UploadMessage::read(value).map_err(|error| End::Bad(error.to_string()))?;
+
         match timeout(BLOCK_LIMIT, sender.send(message)).await {
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Ok(()),

@@ -80,7 +80,8 @@ impl Activity<'_> {
             sources: self.so.into_iter().map(Raw::text).collect(),
             last_data,
         });
-        let (failed_at, next_attempt) = (if_set(self.ft), if_set(self.nt));
+        let failed_at = if_set(self.ft);
+        let next_attempt = if_set(self.nt);
         Box::new(PinActivity { fetch, last_error: self.e.text(), failed_at, next_attempt })
     }
 }

@@ -73,7 +73,8 @@ impl Wire for RepoGc {
         let GcFields { p, pn, k, e } = decode(value)?;
         let mut keys = Vec::new();
         for item in k.into_iter().flatten().flatten() {
-            let (cid, error) = (item.k.optional_cid()?, item.e.text());
+            let cid = item.k.optional_cid()?;
+            let error = item.e.text();
             keys.extend(if error.is_empty() { cid.map(GcItem::Removed) } else { Some(GcItem::Error(error)) });
         }
         Ok(Self { peer: p.peer()?, peername: pn.text(), keys, error: e.text() })

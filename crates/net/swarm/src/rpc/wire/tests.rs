@@ -89,7 +89,8 @@ fn a_status_matches_the_reference() {
     assert_eq!(read(&value), Ok(status.clone()));
     assert_eq!(encoded(&status), value);
 
-    let (sources, time) = (vec!["https://gateway.example".to_owned()], UnixMillis(TIME * 1000 + 7));
+    let sources = vec!["https://gateway.example".to_owned()];
+    let time = UnixMillis(TIME * 1000 + 7);
     let fetch =
         FetchProgress { blocks: 3, bytes: Some(0), total: None, rate: Some(9), sources, last_data: time };
     for activity in [
@@ -186,7 +187,8 @@ fn repositories_and_peer_lists_match_the_reference() {
 
 #[test]
 fn holdings_are_read_as_they_were_written() {
-    let (holdings, mut to) = (crate::rpc::fake_peer::holdings(), Encoder::default());
+    let holdings = crate::rpc::fake_peer::holdings();
+    let mut to = Encoder::default();
     holdings.write(&mut to);
     assert_eq!(Wire::read(to.bytes()).ok(), Some(holdings));
 }

@@ -189,8 +189,8 @@ pub(crate) fn cases(file: &str, rows: &[&str]) -> Vec<Case> {
     let cases: Cases = toml::from_str(&fs::read_to_string(path).unwrap()).unwrap();
     let named: BTreeSet<&str> = cases.case.iter().map(|case| case.row.as_str()).collect();
     let known: BTreeSet<&str> = rows.iter().copied().collect();
-    let (missing, foreign): (Vec<_>, Vec<_>) =
-        (known.difference(&named).collect(), named.difference(&known).collect());
+    let missing: Vec<_> = known.difference(&named).collect();
+    let foreign: Vec<_> = named.difference(&known).collect();
     assert!(
         missing.is_empty() && foreign.is_empty(),
         "{file}: rows without a case: {missing:?}; cases for unknown rows: {foreign:?}"

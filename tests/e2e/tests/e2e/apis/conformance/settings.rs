@@ -33,7 +33,8 @@ pub(crate) fn endpoint(path: &str) -> Endpoint {
 
 /// Runs cases in parallel and reports all failures.
 pub(crate) async fn run_all(cases: Vec<Case>) {
-    let (places, mut running) = (Arc::new(Semaphore::new(AT_ONCE)), JoinSet::new());
+    let places = Arc::new(Semaphore::new(AT_ONCE));
+    let mut running = JoinSet::new();
     for case in cases {
         let places = Arc::clone(&places);
         running.spawn(async move {

@@ -62,8 +62,10 @@ fn a_new_node_passes_the_checks_of_programs() {
 fn pins_and_the_name_of_the_node_are_what_they_are_in_kubo() {
     let pair = Pair::start();
     let link = |to: &str| put(&pair, &format!(r#"{{"a":{{"/":"{to}"}}}}"#));
-    let (leaf, site) = (put(&pair, "1"), put(&pair, "2"));
-    let (whole, partial) = (link(&leaf), link(NOWHERE));
+    let leaf = put(&pair, "1");
+    let site = put(&pair, "2");
+    let whole = link(&leaf);
+    let partial = link(NOWHERE);
     pair.both(&format!("pin/add?arg={EMPTY}"), None)
         .and_then(|_| pair.both(&format!("pin/rm?arg={EMPTY}"), None))
         .unwrap();
@@ -160,7 +162,8 @@ fn a_gap_in_large_content_fails_a_call_and_a_denied_file_does_not() {
         let answer = send(&mut Connection::open(port).unwrap(), "dag/put", Some(document.as_bytes()));
         serde_json::from_slice::<Value>(&answer.body).unwrap()["Cid"]["/"].as_str().unwrap().to_owned()
     };
-    let (whole, partial) = (list(EMPTY), list(NOWHERE));
+    let whole = list(EMPTY);
+    let partial = list(NOWHERE);
     // The status of a direct pin says nothing of the blocks below it.
     let direct = list(&partial);
     assert_eq!(call(port, &format!("pin/add?arg={direct}&recursive=false"))["Pins"][0], *direct);

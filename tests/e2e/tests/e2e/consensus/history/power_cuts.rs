@@ -11,7 +11,8 @@ use std::{fs, process::Command};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs strace"]
 async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
-    let (peers, program) = (with_mocks(), Programs::build().unwrap().service);
+    let peers = with_mocks();
+    let program = Programs::build().unwrap().service;
     // With the index of so much metadata, even the first answer makes a large batch.
     let source = imported(&peers, "source", 2300, 45);
     source.client.prune_history(PruneOptions::default()).await.unwrap();
@@ -20,7 +21,8 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
     let mut new = peers.make(Mock, &[]).unwrap().started().unwrap();
     change(&new.client, BulkAction::Pin, 10_000..10_020).await;
     new.peer.stop().unwrap();
-    let (root, recorded) = (new.peer.base().canonicalize().unwrap(), new.path("recording"));
+    let root = new.peer.base().canonicalize().unwrap();
+    let recorded = new.path("recording");
     let mut command = Command::new(&program);
     command.arg("--config").arg(&root).args(["daemon", "--bootstrap", source.peer.swarm_address()]);
     // Without an IPFS daemon, so that the recording has little else.
@@ -43,7 +45,8 @@ async fn power_cuts_during_ingestion_and_pruning_lose_nothing() {
     let within =
         recording.events().iter().map(|event| event.start).filter(|at| (marks[0]..=marks[1]).contains(at));
     let count = std::env::var("HISTORY_CUTS").map_or(3, |text| text.parse().unwrap());
-    let (mut completed, own) = (0, cluster_testkit::cids::made_up_cid(10_019).unwrap().to_string());
+    let mut completed = 0;
+    let own = cluster_testkit::cids::made_up_cid(10_019).unwrap().to_string();
     // Three cuts have each kind of loss once. With this seed, the first two come while the large batch is written.
     for cut in choose_cuts(&recording, &Vec::from_iter(within), NameModel::Strict, count, 6) {
         println!("{cut}");

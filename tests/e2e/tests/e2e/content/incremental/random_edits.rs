@@ -15,7 +15,9 @@ const OPTIONS: [&str; 3] =
 /// Few names, so that edits meet. One that does not fit the tree, as a rename of nothing, is left out.
 fn edit(tree: &Path, dice: &mut Dice) -> std::io::Result<()> {
     let mut place = || tree.join(["", "p", "q", "p/r"][dice.index(4)]).join(dice.below(5).to_string());
-    let (path, other, seed) = (place(), place(), dice.next_u64());
+    let path = place();
+    let other = place();
+    let seed = dice.next_u64();
     fs::create_dir_all(path.parent().unwrap())?;
     match dice.below(10) {
         0..=2 => fs::write(path, random_bytes(seed % 8, [0, 20, 9000, 300_000][dice.index(4)])),
@@ -37,7 +39,8 @@ fn edit(tree: &Path, dice: &mut Dice) -> std::io::Result<()> {
 #[test]
 fn the_incremental_cid_is_that_of_a_full_import() {
     let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
-    let (site, mut dice) = (Site::start(&[Node], &[]), Dice::new(seed));
+    let site = Site::start(&[Node], &[]);
+    let mut dice = Dice::new(seed);
     site.run("rm -r tree/a; truncate -s 2M tree/b/large");
     let mut pinned = None::<String>;
     for round in 0..ROUNDS {

@@ -24,7 +24,8 @@ impl Site {
 
     /// Starts a command, and holds its upload at [`BREAK_AT`].
     fn held(&self, words: &str) -> (KillOnDrop, HeldConnection) {
-        let (held, mut command) = (self.proxy.hold_upload_after(BREAK_AT), self.command(words));
+        let held = self.proxy.hold_upload_after(BREAK_AT);
+        let mut command = self.command(words);
         let [out, err] = ["out", "err"].map(|name| File::create(self.peer().path(name)).unwrap());
         let running = KillOnDrop(command.stdout(out).stderr(err).spawn().unwrap());
         (running, held.recv_timeout(LIMIT).unwrap())

@@ -129,7 +129,8 @@ fn a_tenants_plain_pin_of_a_root_is_whole() {
 #[tokio::test(flavor = "multi_thread")]
 async fn volunteers_keep_shards_within_their_limits_and_give_them_back() {
     let mut archive = Archive::empty("crdt", &[Node], &[]).added(1);
-    let (token, total) = (open(archive.peer()), archive.shards().len() as u64);
+    let token = open(archive.peer());
+    let total = archive.shards().len() as u64;
     let held = |archive: &Archive| json(archive.peer(), "/followers")["roots"][0]["held"].as_u64().unwrap();
     let (mut running, small) = volunteer(&token, 2_000_000);
     small

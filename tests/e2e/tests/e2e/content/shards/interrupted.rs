@@ -17,12 +17,13 @@ fn after_a_killed_upload() -> (Archive, FaultyProxy, String) {
     archive.run(&format!("head -c {SIZE} /dev/urandom >archive/film"));
     let proxy = FaultyProxy::start(archive.peer().peer.socket().unwrap());
     let words = format!("-l {} add -Qr --shard --shard-size 2MB --replication 1 archive", proxy.address);
-    let (held, mut ctl) =
-        (proxy.hold_upload_after(SIZE * 3 / 4), Command::new(Programs::build().unwrap().ctl));
+    let held = proxy.hold_upload_after(SIZE * 3 / 4);
+    let mut ctl = Command::new(Programs::build().unwrap().ctl);
     ctl.args(words.split(' '))
         .current_dir(archive.peer().path(""))
         .env("XDG_CACHE_HOME", archive.peer().path("cache"));
-    let (running, connection) = (KillOnDrop(ctl.spawn().unwrap()), held.recv_timeout(LIMIT).unwrap());
+    let running = KillOnDrop(ctl.spawn().unwrap());
+    let connection = held.recv_timeout(LIMIT).unwrap();
     archive.until("test $(service state export | wc -l) -ge 6");
     drop((running, connection));
     archive.until("ctl health content | grep 'has broken off'; test -z \"$(ctl pin ls)\"");

@@ -16,7 +16,8 @@ done";
 
 /// Returns the names on all pages of `search`.
 async fn names(client: &Client, search: &Search, limit: usize) -> Vec<String> {
-    let (mut found, mut cursor) = (Vec::new(), None::<String>);
+    let mut found = Vec::new();
+    let mut cursor = None::<String>;
     loop {
         let page = client.page_of_pins(search, limit, cursor.as_deref()).await.unwrap();
         assert!(page.entries.len() == limit || (page.entries.len() < limit && page.next.is_none()));

@@ -32,7 +32,8 @@ fn a_new_machine_does_not_vouch_for_the_pins_in_a_kubo() {
 #[test]
 fn a_new_machine_does_not_vouch_for_unclaimed_blocks_until_they_are_discarded() {
     let fleet = join_a_new_machine_after_a_loss(Node, "peer/store peer/blocks/index");
-    let (lost, new) = (&fleet.members[0], &fleet.members[1]);
+    let lost = &fleet.members[0];
+    let new = &fleet.members[1];
     let cid = fleet.files.keys().next().unwrap();
     until_ok(new, "ctl health content | grep '^unclaimed: '; ctl disks ls | grep unclaimed; ctl ipfs gc");
     assert!(lost.stored(cid).is_ok());

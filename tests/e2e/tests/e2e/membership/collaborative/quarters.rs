@@ -25,17 +25,20 @@ async fn twenty_quarters_hold_the_pinset_and_give_it_back_to_a_host_that_has_los
 /// The shares of `count` followers must cover `least_held` of so many `pins`, of 1 kB each.
 fn give_back(count: u8, pins: u64, least_held: usize) {
     // A follower fills 95 % of its room.
-    let (room, share) = (format!("--storage-max={}KB", pins / 4), pins / 4 * 95 / 100);
+    let room = format!("--storage-max={}KB", pins / 4);
+    let share = pins / 4 * 95 / 100;
     let mut host =
         TestPeer::start(Node, &[("CLUSTER_IPFSHTTP_PINTIMEOUT", "5s"), ("CLUSTER_PINRECOVERINTERVAL", "5s")])
             .unwrap();
     host.limit = Duration::from_mins(5);
-    let (token, cids) = (open(&host), add(&host, 0..pins, 1000, "replication=1"));
-    let (mut followers, mut held) = (Vec::new(), BTreeSet::new());
+    let token = open(&host);
+    let cids = add(&host, 0..pins, 1000, "replication=1");
+    let mut followers = Vec::new();
+    let mut held = BTreeSet::new();
     for number in 0..count {
         // With random IDs, a rare run would cover less.
-        let (key, mut follower) =
-            (Keypair::ed25519_from_bytes([number; 32]).unwrap(), Follower::alone().unwrap());
+        let key = Keypair::ed25519_from_bytes([number; 32]).unwrap();
+        let mut follower = Follower::alone().unwrap();
         follower.set_variable("CLUSTER_ID", &key.public().to_peer_id().to_string());
         follower.set_variable(
             "CLUSTER_PRIVATEKEY",

@@ -30,7 +30,8 @@ fn followers_are_no_copy_of_the_keys() {
 fn the_files_of_a_silent_peer_are_not_known() {
     let judge = TestPeer::start(Node, &BRISK).unwrap();
     let mut silent = judge.add_peer(Node, &BRISK).unwrap();
-    let (token, id) = (tenant(&judge, "ann", "--replication 1"), silent.peer.id().to_owned());
+    let token = tenant(&judge, "ann", "--replication 1");
+    let id = silent.peer.id().to_owned();
     let root = script_with_ipfs(&silent, "ipfs files mkdir /copied; ipfs files stat --hash /").ok();
     judge.until_pinned(&root).unwrap();
     until_ok(&judge, &format!("ctl files ls | grep {root}; ctl health content"));

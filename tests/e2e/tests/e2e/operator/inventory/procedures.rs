@@ -59,7 +59,8 @@ impl Scene {
                 give_kubo(&mut self.subject);
             }
         }
-        let (mut is_clear, mut said) = (false, String::new());
+        let mut is_clear = false;
+        let mut said = String::new();
         let waited = self.subject.until("the verdict", || {
             (is_clear, said) = self.verdict();
             Ok(is_clear || (!texts.is_empty() && texts.iter().all(|text| said.contains(text))))
@@ -73,7 +74,9 @@ impl Scene {
 
     /// Returns whether the procedure gives the all-clear, and what it prints.
     fn verdict(&self) -> (bool, String) {
-        let (Self { subject, other, .. }, id, file) = (self, self.subject.peer.id(), self.file());
+        let Self { subject, other, .. } = self;
+        let id = self.subject.peer.id();
+        let file = self.file();
         let online = |arguments: &[&str], all_clear: &str| {
             let ran = ctl(if other.peer.pid().is_some() { &other.peer } else { &subject.peer }, arguments);
             (ran.code == 0 && ran.out.contains(all_clear), ran.out + &ran.err)
@@ -108,7 +111,8 @@ impl Scene {
     }
 
     pub(super) fn act_on_verdict(&mut self) {
-        let (file, Self { subject, other, procedure, .. }) = (self.file(), self);
+        let file = self.file();
+        let Self { subject, other, procedure, .. } = self;
         match procedure {
             Procedure::Health | Procedure::Drain | Procedure::PeersRm => {
                 subject.peer.kill().unwrap();

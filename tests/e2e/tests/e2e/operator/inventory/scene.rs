@@ -45,8 +45,10 @@ impl Scene {
 
     /// Makes a script about one cell, whose bytes are in the file `$F`. `kubo` talks to the subject's Kubo.
     fn cell(&self, kind: StateKind, text: &str) -> String {
-        let (folder, name) = (self.subject.path(""), format!("{:?}-{kind:?}", self.procedure).to_lowercase());
-        let (subject, other) = (self.subject.peer.id(), self.other.peer.id());
+        let folder = self.subject.path("");
+        let name = format!("{:?}-{kind:?}", self.procedure).to_lowercase();
+        let subject = self.subject.peer.id();
+        let other = self.other.peer.id();
         let kubo = self.subject.ipfs.kubo.as_ref().map(|kubo| {
             let program = cluster_testkit::kubo::KuboBinary::find_or_build(None).unwrap();
             format!("kubo() {{ IPFS_PATH={:?} {:?} \"$@\"; }}", kubo.repo_path(), program.path())
@@ -61,7 +63,8 @@ impl Scene {
         const ONLY_HERE: &str = "ctl add -Q --local --wait --rmin 1 --rmax 1 --allocs $SUBJECT $F >$F.cid";
         self.tenant = if as_tenant { "busy" } else { "idle" };
         let token = (self.procedure == Procedure::TenantRm).then(|| tenant(&self.subject, self.tenant, ""));
-        let (token, is_adopted) = (token.filter(|_| as_tenant), self.procedure == Procedure::Adopt);
+        let token = token.filter(|_| as_tenant);
+        let is_adopted = self.procedure == Procedure::Adopt;
         if kinds.contains(&StateKind::UnsentChanges) || kinds.contains(&StateKind::SurplusCopies) {
             set_running(&mut self.other, true);
             self.subject.until_offers(2).unwrap();
@@ -149,8 +152,8 @@ impl Scene {
     /// Collects garbage, and compares the bytes: on the subject if it still runs, and otherwise on the other peer.
     pub(super) fn read_back(&self, kinds: &[StateKind]) {
         let is_gone = self.subject.peer.pid().is_none();
-        let (reader, kubo) =
-            (if is_gone { &self.other } else { &self.subject }, self.subject.ipfs.kubo.as_ref());
+        let reader = if is_gone { &self.other } else { &self.subject };
+        let kubo = self.subject.ipfs.kubo.as_ref();
         until_ok(reader, "said=$(ctl ipfs gc --local); [[ $said != *'no garbage'* ]]");
         for &kind in kinds {
             let read = match kind {

@@ -39,7 +39,8 @@ fn a_short_stop_moves_nothing(fleet: &mut Cluster) {
 }
 
 fn a_drain_keeps_every_minimum(fleet: &mut Cluster) {
-    let (drained, began) = (fleet.id(1).to_owned(), Instant::now());
+    let drained = fleet.id(1).to_owned();
+    let began = Instant::now();
     thread::scope(|threads| {
         let drain = threads.spawn(|| fleet.ctl(&["peers", "drain", "--wait", &drained]));
         while !drain.is_finished() {
@@ -69,7 +70,8 @@ fn a_rebalance_evens_the_fills(fleet: &mut Cluster) {
     let pinned_there = fleet.add(5, 2, &[2]);
     fleet.add_peer(Node, &[WATCHFUL[0], ("CLUSTER_EMBEDDED_STORAGEMAX", "5GB")]).unwrap();
     fleet.until_whole("");
-    let (before, began) = (fleet.allocations(), Instant::now());
+    let before = fleet.allocations();
+    let began = Instant::now();
     let plan: RebalancePlan =
         serde_json::from_str(&fleet.ctl(&["--enc", "json", "rebalance", "--dry-run"])).unwrap();
     assert_eq!(fleet.allocations(), before);
@@ -104,7 +106,8 @@ fn a_lost_peer_is_replaced(fleet: &mut Cluster) {
     // The one that is to be lost starts first, so that it is most likely the one that plans.
     fleet.members.iter_mut().rev().for_each(|peer| peer.peer.start().unwrap());
     fleet.until_whole("");
-    let (lost, began) = (fleet.id(5).to_owned(), Instant::now());
+    let lost = fleet.id(5).to_owned();
+    let began = Instant::now();
     fleet.members[5].peer.kill().unwrap();
     fleet.until_whole(&lost);
     println!("whole again {:.1?} after the kill", began.elapsed());

@@ -53,7 +53,8 @@ impl Ledger {
     pub(super) fn observe(&mut self, peers: &Peers, cid: &str) {
         // While a peer has an older version of the pin, it may still act on a lower factor.
         let Some(pin) = peers.agreed(cid) else { return };
-        let (index, min) = (self.index(cid), pin.replication_factor_min);
+        let index = self.index(cid);
+        let min = pin.replication_factor_min;
         if self.0[index].owed < min {
             let pinned = peers.statuses(cid).iter().filter(|status| *status == "pinned").count();
             self.0[index].owed = self.0[index].owed.max(pinned.min(min));

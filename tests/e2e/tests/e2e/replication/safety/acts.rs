@@ -87,7 +87,9 @@ impl Operator {
     }
 
     fn lift_expiry(&mut self, peer: usize) {
-        let (cid, other, name) = (self.some_pin(), (peer + 1) % PEERS, self.dice.next_u64().to_string());
+        let cid = self.some_pin();
+        let other = (peer + 1) % PEERS;
+        let name = self.dice.next_u64().to_string();
         let factor = self.fleet.allocations()[&cid].len();
         let factor =
             if factor == 0 { "--replication=-1".to_owned() } else { format!("--replication={factor}") };
@@ -145,7 +147,8 @@ impl Operator {
 
     fn drain(&mut self, peer: usize) {
         self.invite();
-        let (id, judge) = (self.fleet.id(peer).to_owned(), self.dice.index(PEERS + 1));
+        let id = self.fleet.id(peer).to_owned();
+        let judge = self.dice.index(PEERS + 1);
         self.add(peer);
         self.at(judge).ctl(&["peers", "drain", &id]).unwrap();
         self.add(peer);
@@ -163,7 +166,8 @@ impl Operator {
         self.invite();
         self.add(peer);
         self.at((peer + 1) % PEERS).ctl(&["peers", "rm", "--forget", self.fleet.id(peer)]).unwrap();
-        let (ghost, cid) = (self.fleet.members.remove(peer), self.some_pin());
+        let ghost = self.fleet.members.remove(peer);
+        let cid = self.some_pin();
         verdict(&ghost, &["--timeout", "5", "pin", "rm", "--no-status", &cid]);
     }
 
@@ -244,8 +248,8 @@ fn run(consensus: &'static str, holders: &'static [Holder], rounds: usize) {
     let mut acts = [&ACTS[..], if operator.is_raft { &[] } else { &CRDT_ACTS }].concat().repeat(rounds);
     let count = acts.len();
     while !acts.is_empty() {
-        let ((name, act), peer) =
-            (acts.swap_remove(operator.dice.index(acts.len())), operator.dice.index(PEERS));
+        let (name, act) = acts.swap_remove(operator.dice.index(acts.len()));
+        let peer = operator.dice.index(PEERS);
         println!(
             "{consensus}, {holders:?}, seed {seed}, act {} of {count}: {name} (peer {peer})",
             count - acts.len()

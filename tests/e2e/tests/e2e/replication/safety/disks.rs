@@ -22,7 +22,8 @@ fn blocks_of(peer: &TestPeer) -> PathBuf {
 
 fn a_drain_moves_what_is_left_of_a_rotten_folder(consensus: &'static str, holder: Holder) {
     let mut fleet = Cluster::start(consensus, &[holder, holder], &BRISK).unwrap();
-    let (leaving, folder) = (fleet.id(1).to_owned(), fleet.members[1].path("folder"));
+    let leaving = fleet.id(1).to_owned();
+    let folder = fleet.members[1].path("folder");
     let contents = Vec::from_iter((0..FILES).map(|number| random_bytes(number, 20_000)));
     fs::create_dir(&folder).unwrap();
     contents

@@ -80,7 +80,8 @@ impl RemotePeer {
 
     /// Also waits for the next spare. That shows that the peer responds, and takes no longer than the reply.
     async fn send_on_spare(&self, call: &Call) -> Result<CallStream, CallError> {
-        let (key, began) = ((self.peer, call.protocols), Instant::now());
+        let key = (self.peer, call.protocols);
+        let began = Instant::now();
         let send = async {
             if let Some(spare) = self.spares.take(key)
                 && let Ok(sent) = call.write_to(spare).await

@@ -9,10 +9,7 @@ use crate::rpc::{
     protocols::{GO_PROTOCOL, PROTOCOLS},
     wire::Wire,
 };
-use cluster_core::{
-    ports::{BoxStream, content::UploadMessage, rpc::CallError},
-    upload_notice::{never_pinned, piece_of},
-};
+use cluster_core::ports::{BoxStream, content::UploadMessage, rpc::CallError};
 use futures_util::StreamExt;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -24,8 +21,7 @@ pub(super) const STORED_LIMIT: Duration = Duration::from_secs(10 * 60);
 #[derive(Clone, Copy)]
 enum Dialect {
     Session,
-    /// Version 0.3.0 or earlier.
-    Notices,
+
     /// A Go peer.
     BlocksOnly,
 }
@@ -40,23 +36,16 @@ impl RemotePeer {
         let late = |method: Method, after| CallError::Timeout { method: method.full_name(), after };
         let begun = timeout(ANSWER_LIMIT, self.begin_upload()).await;
         let (mut answers, dialect) = begun.map_err(|_| late(Method::IpfsBlockStream, ANSWER_LIMIT))??;
-        let (mut argument, mut sent, mut roots) = (Encoder::default(), Ok(()), 0);
+        let mut argument = Encoder::default();
+        let mut sent = Ok(());
         while sent.is_ok()
             && let Some(message) = messages.next().await
         {
-            roots += u64::from(matches!(message, UploadMessage::Root { .. }));
-            let message = match (dialect, message) {
-                (Dialect::Session, message) | (_, message @ UploadMessage::Block(_)) => Some(message),
-                (Dialect::Notices, UploadMessage::Root { cid, is_partial: true }) => {
-                    piece_of(&cid).map(UploadMessage::Block)
-                }
-                (Dialect::Notices, UploadMessage::Root { .. }) if roots > 1 => {
-                    never_pinned(cluster_runtime::random()).map(UploadMessage::Block)
-                }
-                _ => None,
-            };
+            if matches!(dialect, Dialect::BlocksOnly) && !matches!(message, UploadMessage::Block(_)) {
+                continue;
+            }
             argument.clear();
-            message.inspect(|message| message.write(&mut argument));
+            message.write(&mut argument);
             sent = answers.stream.send(argument.bytes()).await;
         }
         if sent.is_ok() {
@@ -76,15 +65,9 @@ impl RemotePeer {
             return Ok((begin(stream, Method::IpfsBlockStream).await?, Dialect::BlocksOnly));
         }
         let mut answers = begin(stream, Method::UploadSession).await?;
-        match answers.next::<()>().await {
-            Ok(Some(())) => Ok((answers, Dialect::Session)),
-            Ok(None) => Err(bad_answer(Method::UploadSession, "the stream ended without one")),
-            // It does not know the method.
-            Err(CallError::Failed { .. }) => {
-                let (_, stream) = self.open(&PROTOCOLS).await?;
-                Ok((begin(stream, Method::IpfsBlockStream).await?, Dialect::Notices))
-            }
-            Err(error) => Err(error),
+        match answers.next::<()>().await? {
+            Some(()) => Ok((answers, Dialect::Session)),
+            None => Err(bad_answer(Method::UploadSession, "the stream ended without one")),
         }
     }
 }

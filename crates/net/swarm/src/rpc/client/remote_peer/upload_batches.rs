@@ -23,7 +23,7 @@ const UPLOADS_PER_CALL: usize = 32;
 const AT_ONCE: usize = 2;
 const LINGER: Duration = Duration::from_millis(4);
 
-/// After a failed call, uploads go alone for this long. Go peers and releases up to 0.4.0 lack the method.
+/// After a failed call, uploads go alone for this long. Go peers lack the method.
 const RETRY_AFTER: Duration = Duration::from_mins(1);
 
 /// `None` if the call has failed as a whole.
@@ -63,7 +63,9 @@ impl RemotePeer {
         &self,
         messages: BoxStream<'static, UploadMessage>,
     ) -> Result<(), CallError> {
-        let (mut messages, mut first, mut bytes) = (messages.fuse(), Vec::new(), 0);
+        let mut messages = messages.fuse();
+        let mut first = Vec::new();
+        let mut bytes = 0;
         if let Some(batches) = &self.batches {
             let gather = async {
                 while bytes <= MAX_BYTES
@@ -86,8 +88,9 @@ impl RemotePeer {
 
     async fn send_batch(self, uploads: Vec<Vec<UploadMessage>>) -> Vec<Stored> {
         let send = |uploads: &[Vec<UploadMessage>]| {
-            let (call, count, this) =
-                (Call::new(Method::UploadBatch, |to| uploads.to_vec().write(to)), uploads.len(), &self);
+            let call = Call::new(Method::UploadBatch, |to| uploads.to_vec().write(to));
+            let count = uploads.len();
+            let this = &self;
             async move {
                 match this.call::<Vec<Result<(), CallError>>>(call, STORED_LIMIT).await {
                     Ok(results) if results.len() == count => results.into_iter().map(Some).collect(),

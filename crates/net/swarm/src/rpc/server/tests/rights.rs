@@ -24,7 +24,6 @@ fn good_argument(method: Method) -> Option<&'static str> {
         Method::ConsensusLogPin | Method::ConsensusLogUnpin => Some("82a163da0024<C1>a17402"),
         Method::ClusterAsk | Method::CrdtExchangeHeads | Method::CrdtReconcile => Some("a3010203"),
         Method::UploadBatch => Some("90"),
-        Method::ClusterExchangeFacts => Some("a101"),
         // These methods have an empty argument, or are refused before the argument is read.
         _ => Some("80"),
     }
