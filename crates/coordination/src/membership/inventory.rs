@@ -27,7 +27,7 @@ use crate::{
 };
 use background_task::Slow;
 use cluster_core::{
-    Cid, PinKey,
+    Cid, PinKey, UnixMillis,
     backup::Ancestry,
     pinset::{
         TrackedState, TrackerRow,
@@ -157,6 +157,13 @@ impl Inventory {
             InventoryQuery::Companions => json!(self.companions().await?),
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
+            InventoryQuery::CopyChanges(changes) => {
+                let mut answers = Vec::new();
+                for (owner, change) in changes {
+                    answers.push(self.files.hurry(&owner, UnixMillis(change)).await?);
+                }
+                json!(answers)
+            }
             InventoryQuery::Ancestry => json!(self.pinset.view(Ancestry::read).await?),
             InventoryQuery::BackupTaken => {
                 self.work.backup_taken.notify_one();

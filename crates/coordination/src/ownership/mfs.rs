@@ -12,7 +12,7 @@ mod takeover;
 
 use crate::{SyncStatus, ownership::claims::ClaimService};
 use cluster_core::{
-    Cid, PeerId,
+    Cid, PeerId, UnixMillis,
     access::Caller,
     claims::Owner,
     ports::{
@@ -45,7 +45,7 @@ pub struct MfsService {
     pub(crate) local: Arc<LocalFiles>,
 }
 
-pub(crate) use progress::COPIED_WITHIN;
+pub(crate) use progress::Copying;
 
 /// An MFS root that is not claimed yet, or lacks copies.
 #[derive(Serialize, Deserialize)]
@@ -55,7 +55,10 @@ pub(crate) struct FreshRoot {
     pub(crate) cid: String,
     /// Why copies do not come.
     pub(crate) problem: Option<String>,
-    /// Whether only the changes of the last [`COPIED_WITHIN`] lack copies, and nothing holds those up.
+    /// The number of the change that has made this root.
+    #[serde(default)]
+    pub(crate) change: u64,
+    /// Whether only the changes of the last seconds lack copies, and nothing holds those up.
     #[serde(default)]
     pub(crate) is_keeping_up: bool,
 }
@@ -184,15 +187,30 @@ impl LocalFiles {
         Ok(changing.map(|(owner, _)| owner.clone()).collect())
     }
 
+    /// Returns a number that no change so far exceeds, in any file system, even if the clock was set back.
+    pub(crate) async fn latest_change(&self) -> Result<UnixMillis, ApiError> {
+        let systems = self.by_owner().await?.lock();
+        let changes = systems.values().filter_map(|system| Some(system.state.lock().root.as_ref()?.changed));
+        Ok(changes.max().unwrap_or_default())
+    }
+
+    /// Hurries the copies of a change of the file system of `owner`, which is empty for the operator.
+    pub(crate) async fn hurry(&self, owner: &str, change: UnixMillis) -> Result<Copying, ApiError> {
+        let systems = self.by_owner().await?.lock();
+        let system = Owner::read(owner.as_bytes()).and_then(|owner| systems.get(&owner));
+        Ok(system.map_or(Copying::Late, |system| system.state.lock().progress.hurry(change)))
+    }
+
     /// Lists the roots that are not empty, each with whether it has got its copies.
     pub(crate) async fn roots(&self) -> Result<Vec<(FreshRoot, bool)>, ApiError> {
         let systems = self.by_owner().await?.lock();
         let mut roots = Vec::from_iter(systems.iter().filter_map(|(owner, system)| {
             let state = system.state.lock();
-            let cid = state.root.as_ref().filter(|root| !is_empty_root(&root.cid))?.cid.to_string();
+            let root = state.root.as_ref().filter(|root| !is_empty_root(&root.cid))?;
             let root = FreshRoot {
                 owner: owner.as_str().to_owned(),
-                cid,
+                cid: root.cid.to_string(),
+                change: root.changed.0,
                 problem: state.progress.problem.clone(),
                 is_keeping_up: state.progress.is_keeping_up(),
             };

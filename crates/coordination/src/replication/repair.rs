@@ -10,6 +10,7 @@ mod lagging_peers;
 mod live_copies;
 mod planner_worker;
 mod problems;
+mod recent_writes;
 mod sharded_roots;
 mod shared_blocks;
 mod state_health;

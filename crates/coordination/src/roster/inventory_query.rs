@@ -37,6 +37,8 @@ pub enum InventoryQuery {
     Uploads,
     /// Answered with the state that the pinset does not show.
     LocalState,
+    /// Hurries the copies of changes of file systems, each given by its owner and number. Answered with how far each is.
+    CopyChanges(Vec<(String, u64)>),
     /// Answered with the backups that the peer's state descends from.
     Ancestry,
     /// Tells that a backup was taken. The peer catches up, and then adds it to its own ancestry.

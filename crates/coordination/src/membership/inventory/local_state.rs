@@ -49,6 +49,8 @@ pub(crate) struct LocalState {
     /// Whether an upload of the last minute has no pin.
     pub(crate) has_new_uploads: bool,
     pub(crate) fresh_roots: Vec<FreshRoot>,
+    /// The changes of its file systems with a higher number came after this answer. 0.6.0 does not say.
+    pub(crate) latest_change: Option<u64>,
     /// How many removed pins it keeps until their successors are complete.
     pub(crate) replaced_copies: u64,
     /// Whether it has tokens, tenants, names, or claims on its MFS roots.
@@ -163,6 +165,8 @@ impl Inventory {
         // A failure to list them must not hide the rest.
         let has_new_uploads = self.has_new_uploads().await.unwrap_or(true);
         let rows = self.roster.rows();
+        // Before the roots, so that each change up to this one is either settled or among the fresh roots.
+        let latest_change = self.files.latest_change().await?;
         let roots = self.files.roots().await?;
         let mut fresh_roots = Vec::new();
         let has_roots = !roots.is_empty();
@@ -192,6 +196,7 @@ impl Inventory {
             uploading: uploading.iter().map(|owner| owner.as_str().to_owned()).collect(),
             has_new_uploads,
             fresh_roots,
+            latest_change: Some(latest_change.0),
             replaced_copies: self
                 .pinset
                 .view(Counters::load)

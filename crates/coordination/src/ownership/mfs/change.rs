@@ -158,9 +158,7 @@ impl Change {
             claims,
         };
         files.store(system, &**staged, Some(root), durability).await?;
-        if let Some(request) = &self.request {
-            service.pin_service.audit.record_files(request, &cid);
-        }
+
         let mut state = system.state.lock();
         state.unclaimed = Some((
             unclaimed,
@@ -169,6 +167,9 @@ impl Change {
         state.is_written = true;
         state.progress.on_change();
         drop(state);
+        if let Some(request) = &self.request {
+            service.pin_service.audit.record_files(request, &cid);
+        }
         // The request may have begun before `tenant rm` looked for files.
         match self.request.as_ref().and_then(|request| request.by.tenant.as_ref()) {
             Some(tenant) => service.roster.tenant(tenant).map(drop),

@@ -1,6 +1,7 @@
 //! When the next root of a file system is claimed.
 
 use cluster_core::UnixMillis;
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -11,14 +12,28 @@ const BUSY: Duration = Duration::from_secs(10);
 /// or for this long while the last one is being copied.
 const PATIENCE: Duration = Duration::from_mins(1);
 
-/// In a healthy cluster, a change has its copies within this time. Until then it raises no alarm.
-pub(crate) const COPIED_WITHIN: Duration = Duration::from_secs(30);
+/// In a healthy cluster, a change has its copies within this time. So a verdict waits no longer for them.
+const COPIED_WITHIN: Duration = Duration::from_secs(30);
+
+/// How far the copies of one change are.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Copying {
+    Done,
+    UnderWay,
+    /// Something holds them up, or they take longer than [`COPIED_WITHIN`].
+    Late,
+}
 
 /// How far the claims are behind the changes.
 #[derive(Default)]
 pub(super) struct Progress {
     /// The change after which nothing was left to do.
     pub(super) settled: Option<UnixMillis>,
+    /// The latest change that is known to have got its copies, with all changes before it.
+    copied: UnixMillis,
+    /// The latest change whose copies a verdict waits for.
+    awaited: UnixMillis,
     pub(super) changed: Option<Instant>,
     pub(super) claimed: Option<Instant>,
     pub(super) next_look: Option<Instant>,
@@ -42,9 +57,27 @@ impl Progress {
         self.lacks_since = self.lacks_since.or(self.changed);
     }
 
+    /// Notes that the root of `change` has its copies, or needs none.
+    pub(super) fn on_copied(&mut self, change: UnixMillis) {
+        self.copied = self.copied.max(change);
+    }
+
     /// Notes that the root which was claimed last has its copies.
-    pub(super) fn on_copied(&mut self) {
+    pub(super) fn on_last_claim_copied(&mut self) {
         self.lacks_since = self.lacks_since.max(self.claimed);
+    }
+
+    /// Has `change` claimed without waiting for a pause in the writes. Returns how far its copies are.
+    pub(super) fn hurry(&mut self, change: UnixMillis) -> Copying {
+        if self.copied >= change {
+            return Copying::Done;
+        }
+        if !self.is_keeping_up() {
+            return Copying::Late;
+        }
+        self.awaited = self.awaited.max(change);
+        self.next_look = None;
+        Copying::UnderWay
     }
 
     pub(super) fn is_keeping_up(&self) -> bool {
@@ -54,7 +87,7 @@ impl Progress {
     pub(super) fn may_claim(&self, is_copying: bool) -> bool {
         match is_copying {
             true => age(self.claimed) >= PATIENCE,
-            false => age(self.claimed) >= BUSY || age(self.changed) >= QUIET,
+            false => self.awaited > self.copied || age(self.claimed) >= BUSY || age(self.changed) >= QUIET,
         }
     }
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::ownership::claims::Copies;
 use cluster_core::{
-    Pin, PinKey,
+    Pin, PinKey, UnixMillis,
     claims::{Admission, Claim, ClaimId, Source},
     ports::{cluster_api::ApiError, consensus::Precondition},
     tables::Tenants,
@@ -53,6 +53,9 @@ impl MfsService {
         let Some(root) = system.root() else { return Ok(None) };
         let owner = &system.owner;
         let is_empty = is_empty_root(&root.cid);
+        if is_empty {
+            system.state.lock().progress.on_copied(root.changed);
+        }
         let factors = self.claims.factors(owner, Default::default());
         let mut kept = Vec::new();
         for id in root.claims.iter().filter(|_| !is_empty) {
@@ -87,8 +90,11 @@ impl MfsService {
                 }
                 Copies::Enough { more_are_coming: false, .. } => {
                     is_settled |= kept[place] == root.id();
+                    let progress = &mut system.state.lock().progress;
+                    let (_, change) = kept[place];
+                    progress.on_copied(UnixMillis(change));
                     if place + 1 == kept.len() {
-                        system.state.lock().progress.on_copied();
+                        progress.on_last_claim_copied();
                     }
                     kept.drain(..place);
                     break;

@@ -54,7 +54,8 @@ impl RepairService {
     pub(super) async fn judge_copies(&self, unit: Unit) -> Result<ContentHealth, ApiError> {
         self.require_overview("judge the copies").await?;
         // The peers are asked before the sync. So a new upload is either in an answer, or its pin is among the changes.
-        let states = LocalStates::of_writers(&self.sync_status).await;
+        let mut states = LocalStates::of_writers(&self.sync_status).await;
+        self.await_fresh_roots(&mut states).await;
         let may_be_behind = self.sync_status.catch_up(Changes::Sent).await.err();
         let other_state = Box::pin(self.state_health(&states)).await?;
         let evidence = self.gather_evidence(states, unit).await?;

@@ -43,8 +43,8 @@ struct IncompletePin<'a> {
     surplus_holders: Vec<PeerId>,
     /// The owners that wait for its content, if that has never arrived.
     waiting_owners: Option<&'a Vec<Owner>>,
-    /// Whether it is the newest root of a file system, whose other copies are yet to be made.
-    is_just_written: bool,
+    /// Whether it is a root of a file system that was written after the verdict was asked for.
+    is_written_later: bool,
 }
 
 /// What the incomplete pins have to tell the operator.
@@ -113,7 +113,7 @@ impl RepairService {
         while let Some(page) = pages.try_next().await? {
             let pins = self.pinset.pins_of(page.iter().map(|status| status.pin.key()).collect()).await?;
             let waiting = self.waiting_owners(pins.iter().map(|(pin, _)| pin)).await?;
-            let just_written = self.just_written(pins.iter().map(|(pin, _)| pin), &evidence.states).await?;
+            let written_later = self.written_after(&evidence.states, pins.iter().map(|(pin, _)| pin)).await?;
             let pins: HashMap<_, _> = pins.iter().map(|(pin, _)| (pin.cid, pin)).collect();
             for status in &page {
                 let Some(pin) = pins.get(&status.pin.cid) else { continue };
@@ -122,7 +122,7 @@ impl RepairService {
                     statuses: &status.peers,
                     surplus_holders: surplus.remove(&pin.key()).unwrap_or_default(),
                     waiting_owners: waiting.get(&pin.key()),
-                    is_just_written: just_written.contains(&pin.key()),
+                    is_written_later: written_later.contains(&pin.key()),
                 };
                 self.take_off(&incomplete, evidence, census, &mut findings);
             }
@@ -173,7 +173,7 @@ impl RepairService {
         }
         // Otherwise steady writes to a file system would keep the cluster from ever being safe.
         let is_under_way = statuses.iter().all(is_at_first_attempt);
-        if is_under_way && incomplete.is_just_written {
+        if is_under_way && incomplete.is_written_later {
             return;
         }
         if is_whole_pin {

@@ -1,13 +1,9 @@
 //! The part of `health content` that the pinset does not show (reference/copies.md#what-one-peer-alone-can-hold).
 
 use super::RepairService;
-use crate::{
-    membership::inventory::{Exposure, KuboCopies, LocalState, LocalStates, is_in_pinset},
-    ownership::mfs::COPIED_WITHIN,
-};
+use crate::membership::inventory::{Exposure, KuboCopies, LocalState, LocalStates, is_in_pinset};
 use cluster_core::{
-    PeerId, Pin, PinKey,
-    claims::{self, Claim, Source},
+    PeerId,
     inventory::StateKind,
     peer_state::IpfsHealth,
     ports::{
@@ -17,8 +13,6 @@ use cluster_core::{
     },
     tables::Tenants,
 };
-use cluster_runtime::now;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// How many fresh MFS roots are named. All are counted.
 const NAMED: usize = 20;
@@ -109,7 +103,7 @@ impl RepairService {
         health: &mut StateHealth,
     ) -> Result<(), ApiError> {
         for (peer, state) in &states.answered {
-            for root in state.fresh_roots.iter().filter(|root| !root.is_keeping_up) {
+            for root in &state.fresh_roots {
                 let is_pinned = is_in_pinset(&self.pinset, &root.cid).await?;
                 if !is_pinned {
                     let tenant = root.tenant().and_then(|owner| self.roster.rows().get::<Tenants>(&owner));
@@ -123,38 +117,6 @@ impl RepairService {
             }
         }
         Ok(())
-    }
-
-    /// Finds those of `pins` that only stand for the last seconds of a file system whose copies keep up with its changes.
-    pub(super) async fn just_written<'a>(
-        &self,
-        pins: impl Iterator<Item = &'a Pin>,
-        states: &LocalStates,
-    ) -> Result<BTreeSet<PinKey>, ApiError> {
-        let keys = Vec::from_iter(pins.filter(|pin| pin.is_claimed).map(Pin::key));
-        let lagging = |state: &LocalState| {
-            let roots = state.fresh_roots.iter().filter(|root| !root.is_keeping_up);
-            Vec::from_iter(roots.map(|root| root.owner.clone()))
-        };
-        let lagging =
-            BTreeMap::from_iter(states.answered.iter().map(|(peer, state)| (*peer, lagging(state))));
-        let is_just_written = move |claim: &Claim| {
-            let Source::Mfs(peer) = &claim.source else { return false };
-            let is_recent = now().since(claim.pin.created_at().millis()) < COPIED_WITHIN;
-            is_recent
-                && lagging.get(peer).is_some_and(|owners| !owners.iter().any(|it| it == claim.owner.as_str()))
-        };
-        let found = self.pinset.view(move |view| {
-            let mut found = BTreeSet::new();
-            for key in keys {
-                if claims::read::on(view, &key, None)?.iter().filter(|it| it.is_live()).all(&is_just_written)
-                {
-                    found.insert(key);
-                }
-            }
-            Ok(found)
-        });
-        found.await
     }
 
     /// Names a silent peer that is known to serve an MFS.
