@@ -9,12 +9,3 @@ mod windows;
 pub(crate) use unix::*;
 #[cfg(windows)]
 pub(crate) use windows::*;
-
-/// What is neither a file, nor a folder, nor a symlink.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(windows, expect(dead_code, reason = "Windows has no such entries in its folders"))]
-pub(crate) enum SpecialFile {
-    Pipe,
-    Socket,
-    CharacterDevice,
-}

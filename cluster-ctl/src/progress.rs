@@ -1,9 +1,9 @@
 //! The progress line for long-running commands. It is drawn on standard error, and only if that is a terminal.
 
 use crate::{size::si_size, text::plain};
+use cluster_transfer::UploadProgress;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use parking_lot::Mutex;
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 use tokio::task::JoinHandle;
 
 /// How long a command must run before the progress line appears. Most commands finish sooner.
@@ -75,16 +75,28 @@ impl Progress {
         self.bar.inc(1);
     }
 
-    /// Returns what shows the progress of an upload.
-    pub(crate) fn upload_meter(&self) -> UploadMeter {
-        UploadMeter { bar: self.bar.clone(), counts: Arc::default() }
+    pub(crate) fn begin_upload(&self, progress: &UploadProgress) {
+        let whole = if progress.total.is_some() { SENDING_OF } else { SENDING };
+        self.bar.set_style(style(if progress.is_incremental { READING_OF } else { whole }));
+        self.bar.reset();
+        progress.total.inspect(|total| self.bar.set_length(*total));
+        self.set_uploaded(progress);
     }
 
-    /// Switches to showing download progress. Returns a callback to call with the size of each block.
-    pub(crate) fn count_download(&self) -> impl Fn(u64) + use<> {
+    pub(crate) fn set_uploaded(&self, progress: &UploadProgress) {
+        self.bar.set_position(progress.handled);
+        self.bar.set_message(upload_summary(progress));
+    }
+
+    /// Shows that an upload only waits for the peers.
+    pub(crate) fn end_upload(&self, progress: &UploadProgress) {
+        self.set_uploaded(progress);
+        self.bar.set_style(style(if progress.is_incremental { READ } else { SENT }));
+    }
+
+    pub(crate) fn set_downloaded(&self, bytes: u64) {
         self.bar.set_style(style(DOWNLOADING));
-        let bar = self.bar.clone();
-        move |bytes| bar.inc(bytes)
+        self.bar.set_position(bytes);
     }
 
     /// Hides the progress line while `print` writes to the terminal.
@@ -101,80 +113,9 @@ impl Progress {
     }
 }
 
-/// Counts the bytes of an upload, and shows them.
-#[derive(Clone)]
-pub(crate) struct UploadMeter {
-    bar: ProgressBar,
-    counts: Arc<Mutex<UploadCounts>>,
-}
-
-#[derive(Default, Clone, Copy)]
-struct UploadCounts {
-    total: Option<u64>,
-    is_incremental: bool,
-    sent: u64,
-    skipped: u64,
-    /// What earlier attempts have sent.
-    sent_before: u64,
-}
-
-impl UploadMeter {
-    /// Begins an attempt. `total` is the size of the content, if known.
-    pub(crate) fn begin(&self, total: Option<u64>, is_incremental: bool) {
-        let mut counts = self.counts.lock();
-        let sent_before = counts.sent_before + counts.sent;
-        *counts = UploadCounts { total, is_incremental, sent: 0, skipped: 0, sent_before };
-        drop(counts);
-        let plain = if total.is_some() { SENDING_OF } else { SENDING };
-        self.bar.set_style(style(if is_incremental { READING_OF } else { plain }));
-        self.bar.reset();
-        total.inspect(|total| self.bar.set_length(*total));
-        self.show();
-    }
-
-    pub(crate) fn on_sent(&self, bytes: u64) {
-        let mut counts = self.counts.lock();
-        counts.sent += bytes;
-        if !counts.is_incremental {
-            self.bar.inc(bytes);
-            if counts.total == Some(counts.sent) {
-                self.bar.set_style(style(SENT));
-            }
-        }
-    }
-
-    pub(crate) fn on_skipped(&self, bytes: u64) {
-        self.counts.lock().skipped += bytes;
-    }
-
-    /// Brings the line of an incremental upload up to date.
-    pub(crate) fn show(&self) {
-        self.bar.set_position(self.handled());
-        self.bar.set_message(self.summary());
-    }
-
-    pub(crate) fn on_all_read(&self) {
-        self.show();
-        self.bar.set_style(style(READ));
-    }
-
-    /// Returns the bytes that this attempt has sent or left out.
-    pub(crate) fn handled(&self) -> u64 {
-        let counts = self.counts.lock();
-        counts.sent + counts.skipped
-    }
-
-    /// Returns the bytes that all attempts have sent.
-    pub(crate) fn sent(&self) -> u64 {
-        let counts = self.counts.lock();
-        counts.sent + counts.sent_before
-    }
-
-    pub(crate) fn summary(&self) -> String {
-        let sent = self.sent();
-        let handled = self.handled();
-        format!("{} sent, {} already there", si_size(sent), si_size(handled.saturating_sub(sent)))
-    }
+pub(crate) fn upload_summary(progress: &UploadProgress) -> String {
+    let already_there = progress.handled.saturating_sub(progress.sent);
+    format!("{} sent, {} already there", si_size(progress.sent), si_size(already_there))
 }
 
 impl Drop for Progress {

@@ -17,17 +17,12 @@ pub(crate) fn parse_size(text: &str) -> Result<u64, BadSize> {
     text.parse().map(ByteSize::bytes)
 }
 
-/// Makes the session's pins and uploads sharded, or whole.
-pub(crate) async fn set_form(session: &mut Session, is_sharded: bool) -> Result<(), Failure> {
-    // It would store the content whole, or in Go's unfinished form.
-    if is_sharded && !session.client.knows_shards().await? {
-        return Err(Failure::client(
-            "",
-            "this peer cannot shard content: upgrade it to ipfs-cluster-rs 0.6.0 or later",
-        ));
+/// Refuses a Go peer, which would store the content whole, or in its unfinished form.
+pub(crate) async fn require_support(session: &Session) -> Result<(), Failure> {
+    match session.client.knows_shards().await? {
+        true => Ok(()),
+        false => Err(Failure::client("", cluster_transfer::UploadError::CannotShard)),
     }
-    session.client = session.client.sharding(is_sharded);
-    Ok(())
 }
 
 /// Warns if shards save no space, which with the default factors they do not.

@@ -8,6 +8,7 @@ mod tasks;
 
 use cluster_config::Environment;
 use cluster_daemon::{follow::FollowError, logging, memory, say};
+use cluster_same_features as _;
 use std::process::ExitCode;
 use tasks::TaskError;
 

@@ -2,24 +2,21 @@
 
 mod options;
 mod printer;
+mod sources;
 
-use super::upload::{
-    Command, Content, Form, PieceStream, Selection, SelectionArgs, Source, TransferArgs, Uploaded,
-};
+use super::upload::{self, TransferArgs};
 use crate::{
     failure::Failure, parse::parse_duration, peer_names::find_peer, pin_options::report_kept,
-    session::Session, settle::wait_for, shards,
+    progress::upload_summary, session::Session, settle::wait_for, shards,
 };
 use clap::Args;
-use cluster_client::{
-    AddFormat, AddOptions, Client, TrackerStatus, WaitFor,
-    api_types::{AddedOutput, PeerText},
-};
+use cluster_client::{TrackerStatus, WaitFor, api_types::PeerText};
+use cluster_transfer::UploadEvent;
 use cluster_unixfs::cid_format;
 use options::{AddPinArgs, ImportArgs, options};
 use printer::Printer;
+use sources::{SelectionArgs, parse_source};
 use std::{
-    cell::RefCell,
     ffi::OsString,
     io::{self, IsTerminal},
 };
@@ -82,55 +79,45 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     }
     let mut options = options(&args)?;
     let bound = parse_duration("parsing wait-timeout", &args.wait_timeout)?;
-    let selection = Selection::new(&args.selection)?;
+    let selection = args.selection.selection()?;
     let sources: Result<Vec<_>, _> =
-        args.paths.iter().map(|path| Source::parse(path, &args.selection.stdin_name)).collect();
+        args.paths.iter().map(|path| parse_source(path, &args.selection.stdin_name)).collect();
     let sources = sources?;
 
     options.pin.user_allocations = known_peers(session, &args.pin.allocations).await;
 
     let not_a_cid = || Failure::client("parsing base", "it is not a CID");
     let base = args.base.as_deref().map(|text| cid_format::parse(text).ok_or_else(not_a_cid)).transpose()?;
-    if args.shard {
-        shards::set_form(session, true).await?;
-    }
-    let content = Content {
-        sources,
-        selection,
-        options: options.clone(),
-        base,
-        transfer: args.transfer,
-        is_version: false,
-        is_sharded: args.shard,
-    };
-    let upload = content.check(&mut session.output).await?;
-    let earlier = upload.earlier_root().as_ref().and_then(cid_format::shorten);
-    options.pin.pin_update = earlier.filter(|_| args.shard).as_ref().map(Into::into);
+    let hidden = selection.hidden;
+    let mut upload = args.transfer.upload(sources);
+    upload.selection = selection;
+    upload.base = base;
 
-    let output = RefCell::new(&mut session.output);
-    let adding = Adding {
-        client: &session.client,
-        options: &options,
-        printer: RefCell::new(Printer::new(&args, &output)),
-    };
-    let Uploaded { answer, root: imported, meter } =
-        Box::pin(upload.run(&session.client, &output, &adding)).await?;
-    let mut printer = adding.printer.into_inner();
-    let root = answer.cid.clone();
-    let has_summary = imported.is_some() || args.transfer.full;
-    if let Some(AddedOutput { name, size, bytes, .. }) = imported {
-        let size = if options.format == AddFormat::Car { answer.size } else { size };
-        printer.take(AddedOutput { name, size, bytes, ..answer })?;
+    let output = &mut session.output;
+    let mut transfer = upload.add(&session.client, options.clone());
+    let mut printer = Printer::new(&args);
+    while let Some(event) = transfer.next_event().await {
+        upload::show(&event, hidden, output);
+        match event {
+            UploadEvent::AttemptBegan(_) => printer.restart(),
+            UploadEvent::Added(mut entry) => {
+                report_kept(output, &mut entry);
+                printer.take(entry, output)?;
+            }
+            _ => {}
+        }
     }
-    printer.finish()?;
-    if has_summary && io::stderr().is_terminal() {
-        session.output.note(&meter.summary());
+    let uploaded = transfer.await.map_err(|error| upload::failure(error, "", "reading what to add"))?;
+    printer.finish(output)?;
+    if (uploaded.progress.is_incremental || args.transfer.full) && io::stderr().is_terminal() {
+        output.note(&upload_summary(&uploaded.progress));
     }
     if args.pin.no_pin || !(args.wait || args.shard) {
         return Ok(());
     }
     session.output.flush()?;
-    let cid = root.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
+    let cid =
+        uploaded.answer.cid.parse("cid").map_err(|error| Failure::client("reading the answer", error))?;
     let asked = options.pin.replication_factor_min;
     let stored = session.client.allocation(&cid).await.map(|pin| pin.options);
     let factor = stored.unwrap_or(options.pin).replication_factor_min;
@@ -143,57 +130,6 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
         wait_for(session, WaitFor::new(cid, TrackerStatus::Pinned), copies.into(), bound).await?;
     }
     Ok(())
-}
-
-struct Adding<'a, 'o> {
-    client: &'a Client,
-    options: &'a AddOptions,
-    printer: RefCell<Printer<'a, 'o>>,
-}
-
-impl Command for Adding<'_, '_> {
-    /// The peer's line about the root.
-    type Answer = AddedOutput;
-
-    async fn request(
-        &self,
-        form: Form,
-        size: Option<u64>,
-        body: PieceStream,
-    ) -> Result<AddedOutput, Failure> {
-        let mut lines = match form {
-            Form::Incremental(upload) => {
-                self.client.add_incremental(self.options, upload, size, body).await?
-            }
-            Form::Plain | Form::Changes => self.client.add_of_size(self.options, size, body).await?,
-        };
-        let mut root = None;
-        while let Some(line) = lines.next().await {
-            let mut line = line?;
-            let mut printer = self.printer.borrow_mut();
-            report_kept(&mut printer.output.borrow_mut(), &mut line);
-            if line.cid.is_defined() {
-                root = (!line.name.contains('/')).then(|| line.clone());
-                if form == Form::Plain {
-                    printer.take(line)?;
-                }
-            } else if let Some(allocations) = line.allocations.filter(|_| form != Form::Plain) {
-                printer.on_admitted(allocations)?;
-            }
-        }
-        // Go peers report a late error only in a trailer, which a reverse proxy may drop.
-        root.ok_or_else(|| {
-            Failure::client("reading the answer", "it ends before the root: the add has failed")
-        })
-    }
-
-    fn on_entry(&self, entry: AddedOutput) -> Result<(), Failure> {
-        self.printer.borrow_mut().take_imported(entry)
-    }
-
-    fn on_retry(&self) {
-        self.printer.borrow_mut().restart();
-    }
 }
 
 /// Leaves out what names no peer, as Go IPFS Cluster does: some scripts pass lists with empty or broken entries.

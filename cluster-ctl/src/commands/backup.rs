@@ -93,7 +93,8 @@ pub(super) async fn backup(session: &mut Session, args: &BackupArgs) -> Result<(
     } else {
         None
     };
-    platform::guard_against_signals(save(session, args, &path, &recipients, passphrase)).await
+    let saved = platform::until_signal(save(session, args, &path, &recipients, passphrase)).await;
+    saved.unwrap_or_else(|signal| signal.end_program())
 }
 
 async fn save(

@@ -1,43 +1,15 @@
-//! `get`: fetches content block by block, checks each against its CID, and writes files or a CAR file
-//! (reference/cluster-ctl.md#get).
-
-mod blocks;
-mod car;
-mod files;
-mod in_order;
-mod journal;
-mod plan;
-mod retry;
-mod staged_file;
-mod staging;
-mod tree_stream;
+//! The `get` command, which downloads files and folders (reference/cluster-ctl.md#get).
 
 use crate::{
-    descriptors::is_descriptor,
-    failure::Failure,
-    global_flags::seconds_or_duration,
-    parse::parse_path,
-    platform::{self, SpecialFile},
-    session::Session,
-    text::plain,
+    descriptors::is_descriptor, failure::Failure, global_flags::seconds_or_duration, output::Output,
+    parse::parse_path, platform, session::Session, text::plain,
 };
-use blocks::Blocks;
 use clap::Args;
-use cluster_client::{IpfsPath, parse_cid};
-use cluster_unixfs::{
-    LongCid, cid_format,
-    read::{Resolver, Step},
-};
-use files::Tree;
-use plan::Plan;
-use retry::Retry;
-use staged_file::StagedFile;
-use staging::Staging;
+use cluster_transfer::{Download, DownloadError, DownloadEvent, Transfer};
+use indicatif::BinaryBytes;
 use std::{
-    cell::RefCell,
-    fmt::Display,
     fs::File,
-    io::{self, BufWriter, Write},
+    io::{self, Write},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -62,85 +34,56 @@ pub(crate) struct GetArgs {
     retry_for: Duration,
 }
 
-/// Writes a line to standard error.
-type Note<'a> = &'a dyn Fn(&str);
-
-fn failed(problem: impl Display) -> Failure {
-    Failure::client("getting", plain(&problem.to_string()))
-}
-
-fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
-    move |error| failed(format!("cannot write {}: {error}", path.display()))
-}
-
-/// Names the file in a failure to write.
-fn writing_to(path: &Path) -> impl Fn(Failure) -> Failure {
-    move |failure| match failure {
-        Failure::Output(error) => cannot_write(path)(error),
-        other => other,
-    }
-}
-
 pub(super) async fn get(session: &mut Session, args: &GetArgs) -> Result<(), Failure> {
-    download(session, &parse_path(&args.path)?, args).await.map_err(|failure| match failure {
-        Failure::Call(error) if args.output.as_deref().is_some_and(is_stdout) => Failure::Download(error),
-        other => other,
+    let mut download = Download::new(parse_path(&args.path)?);
+    download.as_car = args.car;
+    download.force = args.force;
+    download.retry_for = args.retry_for;
+    fetch(session, download, args.output.as_deref()).await.map_err(|error| match error {
+        DownloadError::Client(error) if args.output.as_deref().is_some_and(is_stdout) => {
+            Failure::Download(error)
+        }
+        DownloadError::Client(error) => Failure::Call(error),
+        DownloadError::Writer(error) => Failure::Output(error),
+        error => Failure::client("getting", plain(&explain(&error))),
     })
+}
+
+async fn fetch(session: &mut Session, download: Download, path: Option<&Path>) -> Result<(), DownloadError> {
+    let Session { client, output } = session;
+    let name = download.file_name()?;
+    if let Some(path) = path
+        && let Some(stream) =
+            open_stream(path).map_err(|error| DownloadError::Write { path: path.to_owned(), error })?
+    {
+        let mut transfer = download.to_writer(client, stream);
+        show_all(&mut transfer, output).await;
+        return transfer.await;
+    }
+    let mut transfer = download.to_disk(client, path.unwrap_or(Path::new(&name)));
+    if let Err(signal) = platform::until_signal(show_all(&mut transfer, output)).await {
+        // These say how to resume.
+        transfer.cancel().into_iter().for_each(|event| show(event, output));
+        signal.end_program();
+    }
+    let downloaded = transfer.await?;
+    output.progress().end();
+    output.note(&format!("wrote {}, verified", downloaded.path.display()));
+    Ok(())
 }
 
 fn is_stdout(path: &Path) -> bool {
     path == Path::new("-") || path == Path::new("/dev/stdout")
 }
 
-async fn download(session: &mut Session, wanted: &IpfsPath, args: &GetArgs) -> Result<(), Failure> {
-    let Session { client, output } = session;
-    let parts = Vec::from_iter(wanted.as_str().split('/').skip(1));
-    let [namespace, root, below @ ..] = &parts[..] else { return Err(failed("the path names nothing")) };
-    let name = below.last().unwrap_or(root);
-    let name = format!("{name}{}", if args.car { ".car" } else { "" });
-    if matches!(name.as_str(), "." | "..") {
-        return Err(failed("the path ends with no name"));
-    }
-    let root = match *namespace {
-        "ipns" => {
-            let link = IpfsPath::parse(&format!("/ipns/{root}")).map_err(failed)?;
-            let cid = client.resolve(&link).await?.cid;
-            output.note(&format!(
-                "the peer says that {root} is {cid}; what is fetched is checked against that CID"
-            ));
-            parse_cid(&cid)
-        }
-        _ => parse_cid(root),
-    };
-    let root = cid_format::lengthen(&root.map_err(failed)?);
-    let count = output.progress().count_download();
-    let output = RefCell::new(output);
-    let note = &|line: &str| output.borrow_mut().note(&line);
-    let blocks = Blocks::new(client, root, Retry::new(args.retry_for, note), count);
-    let target = resolve(&blocks, root, &below.join("/")).await?;
-    let path = args.output.as_deref().unwrap_or(Path::new(&name));
-    if let Some(stream) =
-        args.output.as_deref().map(open_stream).transpose().map_err(cannot_write(path))?.flatten()
-    {
-        return write_stream(&blocks, target, args.car, stream).await;
-    }
-    let plan = Plan::make(&blocks, target, (path, &name), args).await?;
-    let content = format!("{target}{}", if args.car { ".car" } else { "" });
-    let staging = Staging::new(plan.name(), content.as_bytes(), note);
-    let warnings = platform::guard_against_signals(Box::pin(fetch(&blocks, &plan, staging, args))).await?;
-    output.borrow_mut().progress().end();
-    warnings.iter().for_each(|warning| note(warning));
-    note(&format!("wrote {}, verified", plan.root.display()));
-    Ok(())
-}
-
 /// Opens `path` if it is something to write into, and not to replace.
-fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
+fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write + Send>>> {
     if is_stdout(path) {
         return Ok(Some(Box::new(io::stdout())));
     }
     let Ok(kind) = path.metadata().map(|found| found.file_type()) else { return Ok(None) };
-    if matches!(platform::special_file(kind), Some(SpecialFile::Pipe | SpecialFile::CharacterDevice))
+    if platform::is_pipe(kind)
+        || platform::is_character_device(kind)
         || (kind.is_file() && is_descriptor(path))
     {
         return Ok(Some(Box::new(File::options().append(true).open(path)?)));
@@ -148,58 +91,54 @@ fn open_stream(path: &Path) -> io::Result<Option<Box<dyn Write>>> {
     Ok(None)
 }
 
-async fn write_stream(
-    blocks: &Blocks<'_>,
-    cid: LongCid,
-    as_car: bool,
-    out: impl Write,
-) -> Result<(), Failure> {
-    let mut out = BufWriter::new(out);
-    match as_car {
-        true => car::write(blocks, cid, None, &mut out).await?,
-        false => files::write_content(blocks, cid, &mut out).await?,
+async fn show_all<T>(transfer: &mut Transfer<DownloadEvent, T>, output: &mut Output) {
+    while let Some(event) = transfer.next_event().await {
+        show(event, output);
     }
-    Ok(out.flush()?)
 }
 
-/// Fetches all, and only then puts it in its place. Returns what the user should know.
-async fn fetch<'a>(
-    blocks: &'a Blocks<'a>,
-    plan: &Plan,
-    mut staging: Staging<'a>,
-    args: &GetArgs,
-) -> Result<Vec<String>, Failure> {
-    let entries = plan.new.iter().map(|(cid, path)| {
-        Ok(files::Entry { cid: *cid, staged: staging.place_for(path)?, path: path.clone() })
-    });
-    let entries: Vec<_> = entries.collect::<Result<_, Failure>>()?;
-    if !args.force {
-        plan.check_space(staging.bytes())?;
-    }
-    let journal = staging.journal()?;
-    let mut tree = Tree::default();
-    match &entries[..] {
-        [files::Entry { cid, staged, path }] if args.car => {
-            let mut file = StagedFile::new(staged, staged.symlink_metadata().is_ok());
-            car::write(blocks, *cid, journal, &mut file).await.map_err(writing_to(path))?;
-            file.finish().map_err(cannot_write(path))?;
+fn show(event: DownloadEvent, output: &mut Output) {
+    let note = match event {
+        DownloadEvent::Received(bytes) => return output.progress().set_downloaded(bytes),
+        DownloadEvent::Resolved { name, cid } => {
+            format!("the peer says that {name} is {cid}; what is fetched is checked against that CID")
         }
-        _ => tree.write(blocks, entries.clone(), journal).await?,
-    }
-    // This changes the time of the folder around them, so that is set afterwards.
-    staging.finish(&entries, args.force)?;
-    Ok(tree.finish(&plan.filled))
+        DownloadEvent::Resumed(bytes) => {
+            format!("resuming: {} were already there, verified", BinaryBytes(bytes))
+        }
+        DownloadEvent::Interrupted(error) => format!("the download was interrupted, and is retried: {error}"),
+        DownloadEvent::AttributesRefused { path, error } => {
+            format!(
+                "warning: not all permissions and times could be set, such as of {}: {error}",
+                path.display()
+            )
+        }
+        DownloadEvent::SetIdDropped(path) => {
+            format!("warning: files do not get set-user-ID or set-group-ID back, such as {}", path.display())
+        }
+        DownloadEvent::LeftUnfinished(folders) => {
+            let folders = Vec::from_iter(folders.iter().map(|folder| folder.display().to_string()));
+            format!("repeat the command to resume, or remove {}", folders.join(" and "))
+        }
+        _ => return,
+    };
+    output.note(&note);
 }
 
-async fn resolve(blocks: &Blocks<'_>, root: LongCid, path: &str) -> Result<LongCid, Failure> {
-    let mut resolver = Resolver::new(&root, path);
-    let mut at = root;
-    loop {
-        match resolver.step().map_err(failed)? {
-            Step::Need(cid) => resolver.supply(blocks.get(cid).await?).map_err(failed)?,
-            Step::Ready(next) => at = next,
-            Step::End if resolver.ends_inside() => return Err(failed("the path ends inside a document")),
-            Step::End => return Ok(at),
+/// Adds the flag that helps.
+fn explain(error: &DownloadError) -> String {
+    match error {
+        DownloadError::NotFiles(_) | DownloadError::BadName { .. } | DownloadError::RepeatedName { .. } => {
+            format!("{error}. --car takes any content")
         }
+        DownloadError::Exists(_) => format!("{error}: give another path with -o, or replace it with --force"),
+        DownloadError::NeverReplaced(_) => format!("{error}: give another path with -o"),
+        DownloadError::NoSpace { bytes, folder, free } => format!(
+            "it has {}, and the disk of {} has only {} free. --force tries anyway",
+            BinaryBytes(*bytes),
+            folder.display(),
+            BinaryBytes(*free)
+        ),
+        _ => error.to_string(),
     }
 }

@@ -102,7 +102,7 @@ pub(crate) enum PinCommand {
         #[arg(long = "search", value_name = "text", conflicts_with_all = ["cid", "removed"])]
         text: Option<String>,
         /// Only the pins that this figure of "health content" counts
-        #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", "SearchArgs"], value_parser = FIGURES)]
+        #[arg(long, value_name = "figure", conflicts_with_all = ["cid", "removed", "tenant", "text", search::SEARCH], value_parser = FIGURES)]
         health: Option<String>,
         /// List the shards of this CID, and their holders
         #[arg(long, requires = "cid", conflicts_with_all = ["removed", "tenant", "text", "health"])]
@@ -146,9 +146,9 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
                 return follow(session, &path, &args).await;
             }
             let waiting = WaitOptions::parse(&args.wait, TrackerStatus::Pinned)?;
-            let options = add_options(&session.client, &args).await?;
-            if let Some(is_sharded) = args.shard {
-                shards::set_form(session, is_sharded).await?;
+            let options = PinOptions { shard: args.shard, ..add_options(&session.client, &args).await? };
+            if args.shard == Some(true) {
+                shards::require_support(session).await?;
             }
             let pin = replace(session, &path, &options).await?;
             if args.shard == Some(true) {
@@ -185,8 +185,14 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
             Ok(session.output.object(&OwnedPin { pin, owners })?)
         }
         PinCommand::Ls { cid: None, filter, search, tenant, text, health, .. } => {
-            let search = Search { filter: Some(filter), ..search::parse(&search, "")?.unwrap_or_default() };
-            let listing = Listing { search, tenant, text, health };
+            let search = Search {
+                filter: Some(filter),
+                tenant,
+                text,
+                with_owners: true,
+                ..search::parse(&search, "")?.unwrap_or_default()
+            };
+            let listing = Listing { search, health };
             let mut pins = listing.pins(&session.client).await?;
             while let Some(found) = pins.try_next().await? {
                 session.output.object(&found)?;

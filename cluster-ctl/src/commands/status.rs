@@ -73,7 +73,7 @@ pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<()
     if search.is_some() && !cids.is_empty() {
         return Err(Failure::client(
             "reading flags",
-            "CIDs cannot be combined with --name, --name-prefix, --metadata or --order",
+            "CIDs cannot be combined with --name, --name-prefix, --name-contains, --metadata or --order",
         ));
     }
     let cids = cids.iter().map(|text| parse_cid(text)).collect::<Result<Vec<Cid>, Failure>>()?;

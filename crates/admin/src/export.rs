@@ -76,7 +76,7 @@ pub(crate) fn write_pins(
         for pin in cluster_core::claims::exports::next_page(&*snapshot, &mut cursor, PAGE)? {
             count += 1;
             progress.advance(1);
-            json::to_line(&Pin::from_core(&pin, &mut cache), &mut lines).map_err(|e| out.failed(e.into()))?;
+            Pin::from_core(&pin, &mut cache).push_line(&mut lines);
         }
         out.write(&lines)?;
     }

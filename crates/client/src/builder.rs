@@ -18,6 +18,7 @@ pub struct ClientBuilder {
 
 /// Why a client cannot be built.
 #[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum BuildError {
     /// No host was given.
     #[error("no host to connect to")]
@@ -123,14 +124,6 @@ impl ClientBuilder {
         let credentials = self.credentials;
         let is_strong = self.is_strong;
         let prefix = self.prefix.unwrap_or_default();
-        Ok(Client {
-            hosts,
-            credentials,
-            connector: connector.into(),
-            is_strong,
-            is_verbose: false,
-            is_sharded: None,
-            prefix,
-        })
+        Ok(Client { hosts, credentials, connector: connector.into(), is_strong, is_verbose: false, prefix })
     }
 }

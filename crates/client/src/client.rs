@@ -24,7 +24,7 @@ mod trust;
 pub use add::AddOptions;
 pub use backup::BackupDownload;
 pub use blocks::BlockStream;
-pub use browse::{Order, Search};
+
 pub use history::PruneOptions;
 pub use names::{KeyFormat, NameSettings, Names};
 pub use operator::AuditFilter;
@@ -62,8 +62,6 @@ pub struct Client {
     pub(crate) is_strong: bool,
     /// Whether statuses include the size of each copy, and when it was verified.
     pub(crate) is_verbose: bool,
-    /// Whether pins and uploads ask for shards, or for a whole pin.
-    pub(crate) is_sharded: Option<bool>,
     /// What stands before each path.
     pub(crate) prefix: String,
 }

@@ -4,6 +4,7 @@ use std::{error::Error, io};
 
 /// Why a host was not reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum ContactProblem {
     /// Nothing listens at the address or socket.
     Refused,

@@ -5,6 +5,7 @@ use cluster_api_types::Error;
 
 /// Why a call failed.
 #[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum ClientError {
     /// The server answered with an error, or reported one at the end of a stream.
     #[error(transparent)]
@@ -34,6 +35,7 @@ pub enum ClientError {
 
 /// What is wrong with a response.
 #[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum AnswerProblem {
     /// The response has an unexpected HTTP status that is not an error status.
     #[error("the HTTP status is {0}")]

@@ -11,6 +11,7 @@ use std::{
 /// The address of a peer's REST API, parsed from a multiaddress as given to `cluster-ctl --host`
 /// (reference/cluster-ctl.md#global-flags).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum Host {
     /// An IP address with a TCP port.
     Tcp(SocketAddr),
@@ -36,6 +37,7 @@ pub enum Host {
 
 /// Families of IP addresses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum Family {
     /// IPv4 and IPv6.
     Any,
@@ -47,6 +49,7 @@ pub enum Family {
 
 /// Why a host cannot be parsed or resolved.
 #[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum HostError {
     /// Not a multiaddress.
     #[error("\"{text}\" is not a multiaddress such as /ip4/127.0.0.1/tcp/9094")]

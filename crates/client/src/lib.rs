@@ -33,16 +33,17 @@ mod wait;
 
 pub use builder::{BuildError, ClientBuilder};
 pub use client::{
-    AddOptions, AuditFilter, BackupDownload, BlockStream, Client, KeyFormat, NameSettings, Names, Order,
-    Page, PruneOptions, Search, UsageFilter,
+    AddOptions, AuditFilter, BackupDownload, BlockStream, Client, KeyFormat, NameSettings, Names, Page,
+    PruneOptions, UsageFilter,
 };
 pub use cluster_api_types as api_types;
 pub use cluster_api_types::{
-    PeerAddress, PeerAddressError,
+    PeerAddress, PeerAddressError, Search,
     core::{
         Cid, Multiaddr, PeerId, PinKindFilter, PinMode, StatusFilter, TrackerStatus,
         backup::BackupKeys,
         go_duration, parse_cid,
+        pinset::search::SearchOrder as Order,
         ports::{
             add_api::{AddFormat, AddPiece, EntryAttributes, ImportChoices},
             cluster_api::{IpfsPath, Scope},

@@ -5,6 +5,7 @@ use std::{error::Error, io};
 
 /// Whether HTTPS verifies the server's certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum CertificateCheck {
     /// The certificate must be valid, for the requested name, and from a trusted issuer. Trusted issuers are those of
     /// the system, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
@@ -16,6 +17,7 @@ pub enum CertificateCheck {
 
 /// Why a TLS connection failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum TlsProblem {
     /// The host's certificate has expired.
     #[error("the host's certificate has expired: renew it on the host")]

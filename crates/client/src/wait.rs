@@ -24,6 +24,7 @@ const POLL_EVERY: Duration = Duration::from_secs(1);
 /// Go's client gives up on the first error, although its peers would retry, and never gives up on
 /// `unexpectedly_unpinned`.
 #[derive(Debug, Clone)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct WaitFor {
     /// The pin whose status is polled.
     pub cid: Cid,
@@ -39,6 +40,7 @@ pub struct WaitFor {
 
 /// The progress of a wait, as of one poll of the pin's status.
 #[derive(Debug)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct WaitProgress<'a> {
     /// The status on all peers.
     pub info: &'a GlobalPinInfo,
@@ -50,6 +52,7 @@ pub struct WaitProgress<'a> {
 
 /// An error returned by [`Client::wait`].
 #[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum WaitError {
     /// The request for the status failed.
     #[error(transparent)]

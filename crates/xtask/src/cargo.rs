@@ -32,14 +32,11 @@ pub(crate) fn target() -> Result<PathBuf> {
 /// dev-dependencies only if it builds a test or an example, and this one is small.
 pub(crate) const LIKE_TESTS: [&str; 3] = ["--locked", "--workspace", "--example=pin_and_wait"];
 
-/// For the release builds of tests: LTO takes minutes for each program, and tests have many.
-pub(crate) const WITHOUT_LTO: [(&str, &str); 1] = [("CARGO_PROFILE_RELEASE_LTO", "false")];
-
 /// As [`cargo`], for what the default tier does not compile.
 pub(crate) fn cargo_all_tiers(arguments: &[&str]) -> Command {
     const WRAPPER: &str = "RUSTC_WORKSPACE_WRAPPER";
     let mut command = cargo(arguments);
-    command.arg("--features=all-tiers").envs(WITHOUT_LTO);
+    command.arg("--features=all-tiers");
     // The gate's own wrapper calls this one.
     if env::var_os(WRAPPER).is_none() && !arguments.contains(&"--release") {
         command.env(WRAPPER, concat!(env!("CARGO_MANIFEST_DIR"), "/optimise"));

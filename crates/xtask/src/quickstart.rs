@@ -204,6 +204,11 @@ fn build() -> Result<PathBuf> {
     println!("» building the three programs; the first time, this takes some minutes");
     let mut build =
         cargo::cargo(&["build", "--bin=cluster-service", "--bin=cluster-ctl", "--bin=cluster-follow"]);
+    // A first build is quickest so. These settings leave the libraries as they are, so the tests still reuse those.
+    build.args(
+        ["incremental=false", "codegen-units=4", "debug-assertions=false"]
+            .map(|setting| format!("--config=profile.dev.{setting}")),
+    );
     crate::process::run(build.args(cargo::LIKE_TESTS))?;
     Ok(cargo::target()?.join("debug"))
 }

@@ -8,7 +8,7 @@ mod tier;
 
 use crate::{
     Result, bench,
-    cargo::{self, ROOT, WITHOUT_LTO, cargo, cargo_all_tiers, run_tool},
+    cargo::{self, ROOT, cargo, cargo_all_tiers, run_tool},
     fuzz, process,
 };
 use needs::Need;
@@ -135,9 +135,7 @@ fn run_soak_tools(options: &Options, report: &mut Report) -> Result<()> {
     if !options.gate {
         step("simulate defects", &[], &|| run_tool("simulate", false, &["defects"]))?;
         for (name, needs) in CHECKING_BENCHMARKS {
-            step(&format!("bench {name}"), needs, &|| {
-                process::run(bench::command(name, "release")?.envs(WITHOUT_LTO))
-            })?;
+            step(&format!("bench {name}"), needs, &|| process::run(&mut bench::command(name, "release")?))?;
         }
         // The tier e2e has short runs of these two.
         step("powercut", &["strace"], &|| run_tool("powercut", false, &[""; 0]))?;

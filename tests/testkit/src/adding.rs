@@ -35,6 +35,8 @@ pub struct FakeCluster {
     pub receivers: Vec<Arc<Receiver>>,
     /// The consensus.
     pub pins: Arc<Pins>,
+    /// The pings and metrics that the peer has heard.
+    pub metrics: MetricsBoard,
     _folder: tempfile::TempDir,
 }
 
@@ -113,12 +115,12 @@ impl FakeCluster {
             in_flight: InFlight::default(),
             network: Arc::new(Unused),
             rpc: Arc::new(Others(others)),
-            metrics,
+            metrics: metrics.clone(),
             informers: Informers::new(0),
             heads: Arc::new(Unused),
             batches: watch::channel(0).1,
         };
-        Self { peer: Peer::new(config, parts), ids, receivers, pins, _folder: folder }
+        Self { peer: Peer::new(config, parts), ids, receivers, pins, metrics, _folder: folder }
     }
 
     /// Adds content, and returns all reports or the first error.

@@ -121,6 +121,7 @@ pub(super) fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
             expire_at: expire_at(&pin.expire_in)?,
             expire_in: lifetime(&pin.expire_in),
             metadata: parse_metadata(&pin.metadata)?,
+            shard: args.shard.then_some(true),
             shard_size: args.shard_size.unwrap_or(0),
             ..PinOptions::default()
         },
@@ -130,6 +131,7 @@ pub(super) fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
         no_pin: pin.no_pin,
         wrap,
         progress: false,
+        size: None,
         preserve_mode: args.import.preserve_mode,
         preserve_mtime: args.import.preserve_mtime,
     })
@@ -142,16 +144,16 @@ fn import(args: &ImportArgs) -> Result<ImportChoices, Failure> {
         _ => return Err(Failure::client("", "layout parameter is invalid")),
     };
     let is_default = args.hash == DEFAULT_HASH;
-    Ok(ImportChoices {
-        cid_version: if is_default { args.cid_version } else { Some(1) },
-        hash: (!is_default).then(|| args.hash.clone()),
-        raw_leaves: args.raw_leaves.then_some(true),
-        chunker: args.chunker.clone(),
-        trickle,
-        max_file_links: args.max_file_links,
-        max_directory_links: args.max_directory_links,
-        max_hamt_fanout: args.max_hamt_fanout,
-        inline: args.inline.then_some(args.inline_limit),
-        profile: args.profile.clone(),
-    })
+    let mut choices = ImportChoices::default();
+    choices.cid_version = if is_default { args.cid_version } else { Some(1) };
+    choices.hash = (!is_default).then(|| args.hash.clone());
+    choices.raw_leaves = args.raw_leaves.then_some(true);
+    choices.chunker = args.chunker.clone();
+    choices.trickle = trickle;
+    choices.max_file_links = args.max_file_links;
+    choices.max_directory_links = args.max_directory_links;
+    choices.max_hamt_fanout = args.max_hamt_fanout;
+    choices.inline = args.inline.then_some(args.inline_limit);
+    choices.profile = args.profile.clone();
+    Ok(choices)
 }

@@ -6,35 +6,37 @@ use crate::{
     output::Output,
     text::{Text, cid},
 };
-use cluster_client::api_types::{AddedOutput, PeerText};
+use cluster_client::api_types::AddedOutput;
 use std::{
-    cell::RefCell,
     collections::HashSet,
     hash::{BuildHasher, RandomState},
     io::{self, Write},
 };
 
-pub(super) struct Printer<'a, 'o> {
+pub(super) struct Printer<'a> {
     args: &'a AddArgs,
-    pub(super) output: &'a RefCell<&'o mut Output>,
+
     /// Entries held back until the upload has finished.
     held: Vec<AddedOutput>,
-    /// Known once the peer has admitted an incremental upload. Until then its entries are `early`.
-    allocations: Option<Vec<PeerText>>,
-    early: Vec<AddedOutput>,
+
     /// Hashes of the entries that this attempt and the earlier ones have printed.
     printed: Vec<u64>,
     printed_before: HashSet<u64>,
     hasher: RandomState,
 }
 
-impl<'a, 'o> Printer<'a, 'o> {
-    pub(super) fn new(args: &'a AddArgs, output: &'a RefCell<&'o mut Output>) -> Self {
-        let (held, allocations, early, printed, printed_before, hasher) = Default::default();
-        Self { args, output, held, allocations, early, printed, printed_before, hasher }
+impl<'a> Printer<'a> {
+    pub(super) fn new(args: &'a AddArgs) -> Self {
+        Self {
+            args,
+            held: Vec::new(),
+            printed: Vec::new(),
+            printed_before: HashSet::new(),
+            hasher: RandomState::new(),
+        }
     }
 
-    pub(super) fn take(&mut self, entry: AddedOutput) -> Result<(), Failure> {
+    pub(super) fn take(&mut self, entry: AddedOutput, output: &mut Output) -> Result<(), Failure> {
         if self.args.quieter {
             self.held.clear();
         } else if !self.args.no_stream {
@@ -42,48 +44,26 @@ impl<'a, 'o> Printer<'a, 'o> {
             self.printed.push(hash);
             // The root is always the last line.
             let is_new = entry.copies.is_some() || !self.printed_before.contains(&hash);
-            return if is_new { self.print(&entry) } else { Ok(()) };
+            return if is_new { self.print(&entry, output) } else { Ok(()) };
         }
         self.held.push(entry);
         Ok(())
     }
 
-    /// Takes an entry that this program has imported.
-    pub(super) fn take_imported(&mut self, entry: AddedOutput) -> Result<(), Failure> {
-        match &self.allocations {
-            _ if self.args.quieter => {}
-            Some(allocations) => {
-                self.take(AddedOutput { allocations: Some(allocations.clone()), ..entry })?
-            }
-            None => self.early.push(entry),
-        }
-        Ok(())
-    }
-
-    pub(super) fn on_admitted(&mut self, allocations: Vec<PeerText>) -> Result<(), Failure> {
-        self.allocations = Some(allocations);
-        std::mem::take(&mut self.early).into_iter().try_for_each(|entry| self.take_imported(entry))
-    }
-
     /// Prepares for an attempt that yields the entries again.
     pub(super) fn restart(&mut self) {
         self.printed_before.extend(self.printed.drain(..));
-        (self.held, self.early) = Default::default();
+        self.held.clear();
     }
 
-    pub(super) fn finish(self) -> Result<(), Failure> {
-        if self.args.no_stream && self.output.borrow().is_json() {
-            return if self.held.is_empty() {
-                Ok(())
-            } else {
-                Ok(self.output.borrow_mut().array(&self.held)?)
-            };
+    pub(super) fn finish(self, output: &mut Output) -> Result<(), Failure> {
+        if self.args.no_stream && output.is_json() {
+            return if self.held.is_empty() { Ok(()) } else { Ok(output.array(&self.held)?) };
         }
-        self.held.iter().try_for_each(|entry| self.print(entry))
+        self.held.iter().try_for_each(|entry| self.print(entry, output))
     }
 
-    fn print(&self, entry: &AddedOutput) -> Result<(), Failure> {
-        let mut output = self.output.borrow_mut();
+    fn print(&self, entry: &AddedOutput, output: &mut Output) -> Result<(), Failure> {
         if (self.args.quiet || self.args.quieter) && !output.is_json() {
             output.object_above_progress(&entry.cid.to_string())?;
         } else {

@@ -5,20 +5,19 @@ use super::{
     options::{SettingsArgs, WhichName, print_notes, settings_of},
 };
 use crate::{
-    commands::upload::{
-        Command, Content, Form, KnownBlocks, PieceStream, Selection, Source, TransferArgs, Uploaded,
-    },
+    commands::upload::{self, TransferArgs},
     failure::Failure,
     parse::parse_path,
+    progress::upload_summary,
     session::Session,
 };
 use clap::Args;
 use cluster_client::{
-    AddFormat, AddOptions, Client, Host, ImportChoices, IpfsPath, NameSettings, Names,
+    Client, Host, IpfsPath, NameSettings,
     api_types::{self, Name},
 };
+use cluster_transfer::{Hidden, Source, UploadError};
 use std::{
-    cell::RefCell,
     io::{self, IsTerminal},
     net::{IpAddr, SocketAddr},
     path::{Path, PathBuf},
@@ -52,13 +51,8 @@ pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<
             (names.publish(name, &path, &settings).await?, find_gateway(session.client.clone()))
         }
         None => {
-            upload(
-                session,
-                Publishing { names: &names, name, settings: &settings },
-                &args.path,
-                args.transfer,
-            )
-            .await?
+            let gateway = find_gateway(session.client.clone());
+            (upload(session, &args.which, settings, &args.path, args.transfer).await?, gateway)
         }
     };
     report(session, &published, gateway).await
@@ -83,59 +77,34 @@ fn ipfs_path(path: &Path) -> Result<Option<IpfsPath>, Failure> {
     }
 }
 
-struct Publishing<'a> {
-    names: &'a Names,
-    name: &'a str,
-    settings: &'a NameSettings,
-}
-
-impl Command for Publishing<'_> {
-    type Answer = Name;
-
-    async fn request(&self, form: Form, size: Option<u64>, body: PieceStream) -> Result<Name, Failure> {
-        let Self { names, name, settings } = self;
-        Ok(match form {
-            Form::Plain => names.upload(name, settings, AddFormat::Files, size, body).await?,
-            Form::Changes => names.upload(name, settings, AddFormat::Car, size, body).await?,
-            Form::Incremental(upload) => names.upload_incremental(name, settings, upload, size, body).await?,
-        })
-    }
-
-    async fn known_blocks(&self) -> Result<Option<KnownBlocks>, Failure> {
-        Ok(Some(KnownBlocks::of(self.names, self.name).await?))
-    }
-}
-
 async fn upload(
     session: &mut Session,
-    publishing: Publishing<'_>,
+    which: &WhichName,
+    settings: NameSettings,
     path: &Path,
-    transfer: TransferArgs,
-) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
+    flags: TransferArgs,
+) -> Result<Name, Failure> {
     // The result of a build is often a link, and nobody means to publish only that.
     let real = if path.is_symlink() { path.canonicalize() } else { Ok(path.to_owned()) };
     let real = real.map_err(|error| Failure::client(READING, format!("{}: {error}", path.display())))?;
-    let import = ImportChoices { cid_version: Some(1), ..ImportChoices::default() };
-    let content = Content {
-        sources: vec![Source::Disk { path: real, name: b"root".to_vec() }],
-        selection: Selection::of_site(),
-        options: AddOptions { import, ..AddOptions::default() },
-        base: None,
-        transfer,
-        is_version: true,
-        is_sharded: false,
-    };
-    let upload = content.check(&mut session.output).await?;
-    if !upload.survey.has_files {
-        let problem = format!("{} has no files, and an empty folder is not published", path.display());
-        return Err(Failure::client(READING, problem));
+    let mut upload = flags.upload(vec![Source::Disk { path: real, name: b"root".to_vec() }]);
+    upload.selection.hidden = Hidden::WellKnown;
+
+    let mut transfer = upload.publish(&session.client, which.tenant.as_deref(), &which.name, settings);
+    while let Some(event) = transfer.next_event().await {
+        upload::show(&event, Hidden::WellKnown, &mut session.output);
     }
-    let gateway = find_gateway(session.client.clone());
-    let output = RefCell::new(&mut session.output);
-    let Uploaded { answer, meter, .. } = Box::pin(upload.run(&session.client, &output, &publishing)).await?;
-    let for_scripts = || format!("sent {} of {} bytes", meter.sent(), meter.handled());
-    session.output.note(&if io::stderr().is_terminal() { meter.summary() } else { for_scripts() });
-    Ok((answer, gateway))
+    let uploaded = transfer.await.map_err(|error| match error {
+        UploadError::NoFiles => Failure::client(
+            READING,
+            format!("{} has no files, and an empty folder is not published", path.display()),
+        ),
+        error => upload::failure(error, READING, READING),
+    })?;
+    let progress = &uploaded.progress;
+    let for_scripts = || format!("sent {} of {} bytes", progress.sent, progress.handled);
+    session.output.note(&if io::stderr().is_terminal() { upload_summary(progress) } else { for_scripts() });
+    Ok(uploaded.answer)
 }
 
 /// Asks in the background, since a distant peer takes some round trips. A failure says nothing about the publication.

@@ -14,8 +14,7 @@ pub(super) const FIGURES: [&str; 6] =
 
 pub(super) struct Listing {
     pub(super) search: Search,
-    pub(super) tenant: Option<String>,
-    pub(super) text: Option<String>,
+
     pub(super) health: Option<String>,
 }
 
@@ -24,7 +23,8 @@ impl Listing {
         &self,
         client: &Client,
     ) -> Result<impl Stream<Item = Result<OwnedPin, Failure>>, Failure> {
-        let Self { search, tenant, text, health } = self;
+        let Self { search, health } = self;
+        let Search { tenant, text, .. } = search;
         if let Some(filter) = search.filter.as_ref().filter(|_| health.is_none())
             && PinKindFilter::parse(filter).0.is_only_bad()
             && filter != "bad-type"
@@ -40,7 +40,7 @@ impl Listing {
         }
         let pins = match health {
             Some(figure) => client.counted_pins(&figure.replace('-', "_")).await?,
-            None => client.owned_pins(search, tenant.as_deref(), text.as_deref()).await?,
+            None => client.search_pins(search).await?,
         };
         // Go peers ignore the search.
         Ok(pins.err_into().try_filter(|found| {

@@ -5,11 +5,16 @@ use super::{
     shown_name,
 };
 use crate::{
-    failure::Failure, output::Output, parse::parse_cid, pin_options::parse_metadata, session::Session,
+    failure::Failure,
+    output::Output,
+    parse::parse_cid,
+    pin_options::parse_metadata,
+    search::{NameArgs, NameFlagStyle},
+    session::Session,
     text::pins,
 };
-use clap::{ArgGroup, Args, builder::NonEmptyStringValueParser};
-use cluster_client::{Cid, Client, Search};
+use clap::{Arg, ArgGroup, Args, builder::NonEmptyStringValueParser};
+use cluster_client::{Cid, Client, Search, api_types::NameCondition};
 use futures_util::TryStreamExt;
 
 /// How many pins are named above the question.
@@ -25,12 +30,8 @@ const FOR_ONE_PIN: [&str; 2] = ["target", "WaitArgs"];
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new(FILTERS).multiple(true).conflicts_with("WaitArgs"))]
 pub(super) struct SelectionArgs {
-    /// Select the pins with exactly this name
-    #[arg(long, value_name = "name", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
-    where_name: Option<String>,
-    /// Select the pins whose name begins with this text
-    #[arg(long, value_name = "text", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
-    name_prefix: Option<String>,
+    #[command(flatten)]
+    names: NameArgs<ForSelecting>,
     /// Select the pins with this metadata; may be repeated
     #[arg(long, value_name = "key=value", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
     where_metadata: Vec<String>,
@@ -46,7 +47,7 @@ pub(super) struct SelectionArgs {
     pub(super) tenant: Option<String>,
     /// Select the pins that this figure of "health content" counts
     #[arg(long, value_name = "figure", group = FILTERS, value_parser = FIGURES)]
-    #[arg(conflicts_with_all = ["target", "where_name", "name_prefix", "where_metadata", "filter", "text", "tenant"])]
+    #[arg(conflicts_with_all = ["target", "where_metadata", "filter", "text", "tenant"])]
     health: Option<String>,
     /// Only list the selected pins
     #[arg(long, conflicts_with_all = FOR_ONE_PIN)]
@@ -54,6 +55,30 @@ pub(super) struct SelectionArgs {
     /// Do not ask before changing the selected pins; needed if there is no terminal
     #[arg(short = 'y', long, conflicts_with_all = FOR_ONE_PIN)]
     yes: bool,
+}
+
+/// The flags about names as `pin edit` and `pin rm` have them.
+#[derive(Debug)]
+struct ForSelecting;
+
+impl NameFlagStyle for ForSelecting {
+    fn long(condition: &NameCondition) -> &'static str {
+        // In `pin edit`, `--name` sets the name.
+        if condition.parameter == "name" { "where-name" } else { condition.parameter }
+    }
+
+    fn adapt(flag: Arg, condition: &NameCondition) -> Arg {
+        let help = condition.description.trim_end_matches('.').replace("Only pins", "Select the pins");
+        flag.help(help)
+            .group(FILTERS)
+            .conflicts_with_all(["target", "health"])
+            .value_parser(NonEmptyStringValueParser::new())
+    }
+}
+
+/// Returns the IDs of the flags about names.
+pub(super) fn name_flags() -> impl Iterator<Item = &'static str> {
+    Search::NAME_CONDITIONS.iter().map(ForSelecting::long)
 }
 
 impl SelectionArgs {
@@ -129,16 +154,12 @@ impl SelectionArgs {
         }
         let search = Search {
             filter: Some(if self.filter.is_empty() { "all".to_owned() } else { self.filter.join(",") }),
-            name: self.where_name.clone(),
-            name_prefix: self.name_prefix.clone(),
-            metadata: metadata.into_iter().collect(),
-            ..Search::default()
-        };
-        Ok(Listing {
-            search,
             tenant: self.tenant.clone(),
             text: self.text.clone(),
-            health: self.health.clone(),
-        })
+            with_owners: true,
+            metadata: metadata.into_iter().collect(),
+            ..self.names.search.clone()
+        };
+        Ok(Listing { search, health: self.health.clone() })
     }
 }

@@ -19,7 +19,7 @@ use cluster_api_server::{
     error_status,
     pin_options::{self, error::PinOptionsError},
     query::Query,
-    reply::{Reply, push_line},
+    reply::Reply,
     request_body::{BodyTimeout, expects_continue},
 };
 use cluster_api_types::{
@@ -124,7 +124,10 @@ async fn post_changes(
             if group.is_empty() { None } else { Some((Ok(make(&api, &by, mode, group).await), lines)) }
         }
     });
-    ndjson::follow(stream::iter((!first.is_empty()).then_some(Ok(first))).chain(outcomes).boxed(), push_line)
+    ndjson::follow(
+        stream::iter((!first.is_empty()).then_some(Ok(first))).chain(outcomes).boxed(),
+        BulkOutcome::push_line,
+    )
 }
 
 /// Applies a group of changes concurrently. Changes to the same CID are applied in order.

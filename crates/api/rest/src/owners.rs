@@ -2,7 +2,7 @@
 
 use crate::{errors::RestError, ports::State};
 use axum::extract::FromRequestParts;
-use cluster_api_server::{admission::auth::caller, query::Query, reply::push_line};
+use cluster_api_server::{admission::auth::caller, query::Query};
 use cluster_api_types::{OwnedPin, Pin, PinOwner, TextCache};
 use cluster_core::{
     pin,
@@ -66,6 +66,6 @@ pub(crate) fn pin_writer(keys: Keys) -> impl FnMut(&WithOwners, &mut Vec<u8>) {
     move |(pin, owners), lines| {
         let mut pin = Pin::from_core(pin, &mut cache);
         pin.created.take_if(|_| keys == Keys::OfGo);
-        push_line(&OwnedPin { pin, owners: owners.clone() }, lines)
+        OwnedPin { pin, owners: owners.clone() }.push_line(lines)
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::errors::{RestError, bad_request};
 use Kind::{Flag, Number, OneOf, Pairs, Text, Time};
+use cluster_api_types::{NameCondition, Search};
 use serde_json::{Value, json};
 
 #[derive(Clone, Copy)]
@@ -144,12 +145,12 @@ pub(crate) const TENANT: Parameter =
 pub(crate) const OWNERS: Parameter =
     in_query("owners", Text, "With \"true\", each pin names the tenants that keep it.");
 
-pub(crate) const SEARCH: Group = (
-    "[pages and searches](#pages-and-searches), `consistency`",
-    &[
-        in_query("name", Text, "Only pins with exactly this name."),
-        in_query("name-prefix", Text, "Only pins whose name begins with this text."),
-        in_query("name-contains", Text, "Only pins whose name has this text in it, whatever its case."),
+pub(crate) const SEARCH: Group = ("[pages and searches](#pages-and-searches), `consistency`", &{
+    let [name, name_prefix, name_contains] = Search::NAME_CONDITIONS;
+    [
+        name_condition(name),
+        name_condition(name_prefix),
+        name_condition(name_contains),
         in_query(
             "metadata",
             Pairs,
@@ -171,8 +172,12 @@ pub(crate) const SEARCH: Group = (
             "A part of the pin's name, of a tenant that keeps it, or of that tenant's name for it.",
         ),
         TENANT,
-    ],
-);
+    ]
+});
+
+const fn name_condition(condition: NameCondition) -> Parameter {
+    in_query(condition.parameter, Text, condition.description)
+}
 
 /// Reads a query that may have only these flags. A typo is an error, because it could give somebody more trust than was meant.
 pub(crate) fn flags<const N: usize>(uri: &http::Uri, names: [&str; N]) -> Result<[bool; N], RestError> {

@@ -20,7 +20,7 @@ use crate::{
 use axum::extract::Request;
 use cluster_api_server::{
     query::Query,
-    reply::{Reply, object, push_line},
+    reply::{Reply, object},
 };
 use cluster_api_types::{GlobalPinInfo, StatusLines, TextCache, VerbosePinInfo};
 use cluster_core::{
@@ -166,7 +166,7 @@ fn writer(verbose: bool) -> impl FnMut(&GlobalPinStatus, &mut Vec<u8>) + Send + 
     let mut writer = StatusLines::default();
     let mut cache = TextCache::default();
     move |status, lines| match verbose || status.shards.is_some() {
-        true => push_line(&VerbosePinInfo::from_core(status, &mut cache), lines),
+        true => VerbosePinInfo::from_core(status, &mut cache).push_line(lines),
         false => writer.push(status, lines),
     }
 }

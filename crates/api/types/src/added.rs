@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 /// One line of the response to `POST /add`: an added file or folder, or a progress update.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct AddedOutput {
     /// The entry's path; empty for the wrapper folder created by `wrap-with-directory`.
     pub name: String,
@@ -43,6 +44,7 @@ impl AddedOutput {
 
 /// The body of `POST /add/offer`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Offer {
     /// The CIDs of blocks that the client is about to upload.
     pub cids: Vec<String>,
@@ -56,6 +58,7 @@ pub struct Offer {
 
 /// The response to `POST /add/offer`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct OfferAnswer {
     /// For each offered block, whether the upload can leave it out.
     pub stored: Vec<bool>,

@@ -11,6 +11,7 @@ pub type BandwidthByProtocol = Option<BTreeMap<String, Bandwidth>>;
 /// Traffic of one protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Bandwidth {
     /// Bytes received.
     pub total_in: i64,

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 /// The action of one line of a bulk request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum BulkAction {
     /// Add or replace a pin.
     #[default]
@@ -20,6 +21,7 @@ pub enum BulkAction {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(deny_unknown_fields, extend("required" = ["cid"]))]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct BulkChange {
     /// Whether to pin or to unpin.
     pub op: BulkAction,
@@ -61,6 +63,7 @@ const OPTION_KEYS: [&str; 10] = [
 
 /// Why a line of a bulk request cannot be read.
 #[derive(Debug, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum BulkLineError {
     /// The line is not a JSON object, or a value has the wrong type.
     #[error("the line is not a valid change: {0}")]
@@ -119,6 +122,7 @@ impl BulkChange {
 /// The outcome of one line of a bulk request.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct BulkOutcome {
     /// The 1-based line number in the request body, counting empty lines.
     pub line: u64,

@@ -17,6 +17,7 @@ pub struct ConvertError {
 
 /// The reason a field could not be converted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum ConvertProblem {
     /// The field is missing.
     #[error("a value is required")]

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 /// State of one peer's Merkle-CRDT.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct CrdtHealth {
     /// The CIDs of the DAG's current heads, sorted.
     #[schemars(with = "Vec<String>")]

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// What a CID stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum EntryKind {
     /// A file.
     File,
@@ -23,6 +24,7 @@ pub enum EntryKind {
 /// An entry of a folder.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Entry {
     /// Its name.
     pub name: String,
@@ -38,6 +40,7 @@ pub struct Entry {
 /// What a CID stands for, and some entries if that is a folder.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Entries {
     /// What it is.
     #[serde(rename = "type")]

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 /// One change of the pinset, or of a pin's status on the peer that reports it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Event {
     /// The position after this event, to resume the stream from.
     pub cursor: String,

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 /// A root of a file system that the cluster keeps.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FilesRoot {
     /// The peer on which the file system is.
     pub peer: PeerText,

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerInvitation {
     /// The token for `cluster-follow init`.
     pub token: String,
@@ -31,6 +32,7 @@ impl std::fmt::Debug for FollowerInvitation {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Followers {
     /// Whether their copies are extra, as after `followers open`.
     pub open: bool,
@@ -49,6 +51,7 @@ pub struct Followers {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerInfo {
     /// Its ID.
     pub peer: PeerText,
@@ -72,6 +75,7 @@ pub struct FollowerInfo {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerShare {
     /// The number of its complete copies.
     pub pins: u64,
@@ -85,6 +89,7 @@ pub struct FollowerShare {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerHealth {
     /// The number of connected peers.
     pub connections: u64,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 /// Links among the peers of the cluster and their IPFS daemons.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct ConnectGraph {
     /// The ID of the peer that produced this graph.
     pub cluster_id: PeerText,

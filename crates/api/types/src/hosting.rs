@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PinOwner {
     /// The tenant.
     pub tenant: String,
@@ -18,6 +19,7 @@ pub struct PinOwner {
 
 /// A pin with the tenants that keep it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct OwnedPin {
     /// The entry of the pinset.
     #[serde(flatten)]
@@ -29,6 +31,7 @@ pub struct OwnedPin {
 
 /// The tenants that keep a CID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Owners {
     /// The CID.
     pub cid: CidText,
@@ -40,6 +43,7 @@ pub struct Owners {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Takedown {
     /// The CID.
     pub cid: CidText,
@@ -58,6 +62,7 @@ pub struct Takedown {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Certificate {
     /// The domain, or the IP addresses.
     pub name: String,
@@ -75,6 +80,7 @@ pub struct Certificate {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Endpoints {
     /// The REST API.
     pub rest: String,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// A cluster peer. If `error` is not empty, only `id` is valid.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Id {
     /// Its peer ID.
     pub id: PeerText,
@@ -36,6 +37,7 @@ pub struct Id {
 /// The IPFS daemon of a peer.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct IpfsId {
     /// The daemon's own peer ID; omitted when unknown.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -19,6 +19,22 @@ pub fn to_line<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> serde_jso
     Ok(())
 }
 
+/// Gives the objects that come by the million a writer of their own. Generic code is compiled in the crate that calls it,
+/// and most callers are optimised for size.
+macro_rules! with_own_writer {
+    ($($object:ty),*) => {$(
+        impl $object {
+            /// Appends it as one line of JSON.
+            pub fn push_line(&self, out: &mut Vec<u8>) {
+                // This cannot fail: it has a JSON form.
+                _ = to_line(self, out);
+            }
+        }
+    )*};
+}
+
+with_own_writer!(crate::Pin, crate::OwnedPin, crate::VerbosePinInfo, crate::BulkOutcome);
+
 /// Appends `value` without any white space.
 pub(crate) fn to_compact<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> serde_json::Result<()> {
     value.serialize(&mut Serializer::with_formatter(out, GoFormatter(CompactFormatter)))

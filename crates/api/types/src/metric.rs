@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// One metric of one peer.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Metric {
     /// Its name, such as `freespace` or `ping`.
     pub name: String,
@@ -29,6 +30,7 @@ pub struct Metric {
 /// A metric that expired before the peer sent a new one.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Alert {
     /// The metric that expired.
     #[serde(flatten)]

@@ -12,6 +12,7 @@ use crate::{CidText, Timestamp};
 /// A name that the cluster publishes or follows.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Name {
     /// What its owner calls it. For a followed name, that is its address.
     pub name: String,
@@ -42,6 +43,7 @@ pub struct Name {
 /// What a name has stood for.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct NameVersion {
     /// The sequence number of its record; 0 for a followed DNSLink.
     pub version: u64,
@@ -90,6 +92,7 @@ impl From<NameReport> for Name {
 /// What DNS says of a domain.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct DomainStatus {
     /// The domain.
     pub domain: String,

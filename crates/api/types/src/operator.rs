@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 /// Who the peer takes the client for.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Session {
     /// The name of the user or token; empty without either.
     pub name: String,
@@ -34,6 +35,7 @@ pub struct Session {
 /// What is known of a token.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct TokenInfo {
     /// Its name.
     pub name: String,
@@ -56,6 +58,7 @@ pub struct TokenInfo {
 /// An invitation to the cluster.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Invitation {
     /// The word for `init --join`. It is a secret, so `Debug` hides it.
     pub word: String,
@@ -72,6 +75,7 @@ impl std::fmt::Debug for Invitation {
 /// A change that somebody has made.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct AuditEntry {
     /// When.
     pub time: Timestamp,
@@ -99,6 +103,7 @@ pub struct AuditEntry {
 /// What the peers have in their audit logs.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct AuditTrail {
     /// The entries, newest first.
     pub entries: Vec<AuditEntry>,
@@ -120,6 +125,7 @@ impl From<audit_api::AuditTrail> for AuditTrail {
 
 /// A pin that can be restored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct RemovedPin {
     /// The pin as it was.
     pub pin: Pin,
@@ -145,6 +151,7 @@ impl From<&Removed> for RemovedPin {
 
 /// Whether the content of a pin is still there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct ContentPresence {
     /// The root.
     pub cid: CidText,
@@ -155,6 +162,7 @@ pub struct ContentPresence {
 /// How much of some content the running peers have, pinned or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum Presence {
     /// A peer has all its blocks.
     Whole,
@@ -180,6 +188,7 @@ impl From<restore_api::Presence> for Presence {
 
 /// What a path leads to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Resolved {
     /// Its CID.
     pub cid: CidText,

@@ -14,6 +14,7 @@ pub struct PeerAddress {
 
 /// An error from parsing a peer address or checking it against the expected peer ID.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum PeerAddressError {
     /// The text is not a multiaddress.
     #[error("\"{text}\" is not a multiaddress such as /ip4/192.0.2.1/tcp/9096 ({cause})")]

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// One entry of the pinset. Missing keys get the zero values of Go IPFS Cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Pin {
     /// The options that the user chose.
     #[serde(flatten)]

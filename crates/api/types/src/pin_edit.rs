@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PinEdit {
     /// Display name.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]
@@ -77,6 +78,7 @@ impl PinEdit {
 
 /// A pin that was just stored, and what the pin that it replaces has lost.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct StoredPin {
     /// The pin.
     #[serde(flatten)]

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 /// A key with the value `null` is read like a missing one.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PinOptions {
     /// The minimum number of peers that must hold the pin. −1 means all peers, and 0 the cluster's default.
     #[serde(deserialize_with = "null_as_default")]
@@ -24,6 +25,10 @@ pub struct PinOptions {
     #[serde(with = "crate::names::mode")]
     #[schemars(schema_with = "crate::schemas::mode")]
     pub mode: PinMode,
+    /// Whether a request cuts the content into shards, or else keeps it whole. `None` leaves a pin in its form. A Go peer
+    /// understands something else.
+    #[serde(skip)]
+    pub shard: Option<bool>,
     /// Size of a shard in bytes; 0 when not sharded.
     #[serde(deserialize_with = "null_as_default")]
     pub shard_size: u64,

@@ -18,6 +18,9 @@ impl PinOptions {
             put("name", self.name.clone());
         }
         put("mode", self.mode.name().to_owned());
+        if let Some(is_sharded) = self.shard {
+            put("shard", is_sharded.to_string());
+        }
         if self.shard_size != 0 {
             put("shard-size", self.shard_size.to_string());
         }

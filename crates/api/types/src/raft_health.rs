@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 /// A peer's Raft state. Log indexes start at 0, and are `null` if there is no such entry.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct RaftHealth {
     /// The Raft node's state: `leader`, `follower`, `candidate`, `learner`, `waiting` (not yet a member), `removed`,
     /// `failed` (after a storage error) or `stopped`.
@@ -44,6 +45,7 @@ pub struct RaftHealth {
 /// A member of a Raft cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct RaftMember {
     /// Its peer ID.
     pub peer: PeerText,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 /// One block that garbage collection removed or failed to remove.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct IpfsRepoGc {
     /// The removed block; `null` if there is an error.
     pub key: CidText,
@@ -19,6 +20,7 @@ pub struct IpfsRepoGc {
 /// The result of garbage collection on one peer's IPFS daemon.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct RepoGc {
     /// The cluster peer.
     pub peer: PeerText,
@@ -34,6 +36,7 @@ pub struct RepoGc {
 /// The garbage collection results of all contacted peers.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct GlobalRepoGc {
     /// The result of each cluster peer.
     pub peer_map: Option<BTreeMap<PeerText, RepoGc>>,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 /// Status of a pin on one peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PinInfoShort {
     /// Display name of the cluster peer.
     #[serde(default)]
@@ -55,6 +56,7 @@ impl PinInfoShort {
 /// Status of a pin on all contacted peers.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct GlobalPinInfo {
     /// The pinned content.
     pub cid: CidText,

@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 /// A tenant, and what it uses now. A limit that it does not have is `null`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Tenant {
     /// Its name.
     pub name: String,
@@ -51,6 +52,7 @@ impl From<&Account> for Tenant {
 /// Settings of a tenant. One that is left out stays as it is, and `null` removes a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct TenantEdit {
     /// The most pins.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]
@@ -87,6 +89,7 @@ impl TenantEdit {
 /// The most that a tenant has used on a day.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct DayUsage {
     /// The name of the tenant.
     pub tenant: String,

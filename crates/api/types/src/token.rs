@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// Response of `POST /token`.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Token {
     /// The bearer token. `Debug` hides it.
     pub token: String,
@@ -27,6 +28,7 @@ impl std::fmt::Debug for Token {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(extend("required" = ["peer_id"]))]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PeerAddBody {
     /// The peer to add.
     pub peer_id: PeerText,

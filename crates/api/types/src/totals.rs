@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 /// Pin counts, in total and by type, status and peer. Zero counts are omitted from the maps.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Totals {
     /// The total number of pins in the pinset.
     pub pins: u64,

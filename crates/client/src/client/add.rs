@@ -9,6 +9,7 @@ use std::io;
 
 /// Options for [`Client::add`].
 #[derive(Debug, Clone, Default, PartialEq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct AddOptions {
     /// Options for the pin of the root.
     pub pin: PinOptions,
@@ -28,6 +29,8 @@ pub struct AddOptions {
     pub preserve_mode: bool,
     /// Whether modification times are stored with the content.
     pub preserve_mtime: bool,
+    /// About how many bytes all files have together. With it, a peer refuses early what does not fit.
+    pub size: Option<u64>,
 }
 
 impl AddOptions {
@@ -43,6 +46,7 @@ impl AddOptions {
             max_hamt_fanout,
             inline,
             profile,
+            ..
         } = &self.import;
         let number = |number: &Option<usize>| number.map(|number| number.to_string());
         let switch = |is_on: bool| is_on.then(|| "true".to_owned());
@@ -84,39 +88,23 @@ impl Client {
     where
         S: Stream<Item = io::Result<AddPiece>> + Send + 'static,
     {
-        self.add_of_size(options, None, pieces).await
-    }
-
-    /// Like [`Client::add`]. With the `size` of all files together, a peer can refuse early what does not fit.
-    ///
-    /// # Errors
-    /// As [`Client::add`].
-    pub async fn add_of_size<S>(
-        &self,
-        options: &AddOptions,
-        size: Option<u64>,
-        pieces: S,
-    ) -> Result<Lines<AddedOutput>, ClientError>
-    where
-        S: Stream<Item = io::Result<AddPiece>> + Send + 'static,
-    {
         let query = options.to_query();
         let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
-        let call = Call::new(Method::POST, "/add").query(query).optional("shard", self.is_sharded);
-        Ok(self.upload(call, size, pieces).await?.into_lines())
+        let call = Call::new(Method::POST, "/add").query(query);
+        Ok(self.upload(call, options.size, pieces).await?.into_lines())
     }
 
     /// Asks which of up to 1,024 blocks the incremental upload with the random ID `upload` can leave out
     /// (`POST /add/offer`).
     ///
     /// # Errors
-    /// [`ClientError`]. Go peers and releases before 0.6.0 lack the route, and a cluster that has one answers with 501.
+    /// [`ClientError`]. Go peers lack the route, and a cluster that has one answers with 501.
     pub async fn offer(&self, upload: u64, offer: &Offer) -> Result<OfferAnswer, ClientError> {
         let call = Call::new(Method::POST, "/add/offer").optional("upload", Some(upload)).json(offer);
         self.object(call).await
     }
 
-    /// Like [`Client::add_of_size`], after [offers](Client::offer). `pieces` are a CAR file of the missing blocks, and a
+    /// Like [`Client::add`], after [offers](Client::offer). `pieces` are a CAR file of the missing blocks, and a
     /// part that names the root (reference/rest-api.md#incremental-uploads). The first line has only the allocations.
     ///
     /// # Errors
@@ -125,13 +113,12 @@ impl Client {
         &self,
         options: &AddOptions,
         upload: u64,
-        size: Option<u64>,
         pieces: impl Stream<Item = io::Result<AddPiece>> + Send + 'static,
     ) -> Result<Lines<AddedOutput>, ClientError> {
         let query = AddOptions { format: AddFormat::Car, wrap: false, ..options.clone() }.to_query();
         let query = query.iter().map(|(key, value)| (key.as_str(), value.as_str()));
-        let call = Call::new(Method::POST, "/add").query(query).optional("shard", self.is_sharded);
-        Ok(self.upload_after_offers(call, upload, size, pieces).await?.into_lines())
+        let call = Call::new(Method::POST, "/add").query(query);
+        Ok(self.upload_after_offers(call, upload, options.size, pieces).await?.into_lines())
     }
 
     /// Saves the round trip that finds the host: the offers have shown that the only one answers.
@@ -198,6 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[allow(clippy::field_reassign_with_default, reason = "only the feature `exhaustive` allows a literal")]
     fn only_options_that_are_set_are_sent() {
         let query = |options: &AddOptions| {
             let pairs: Vec<_> =
@@ -205,20 +193,22 @@ mod tests {
             pairs.join("&")
         };
         assert_eq!(query(&AddOptions::default()), "mode=recursive");
+        let mut import = ImportChoices::default();
+        import.cid_version = Some(1);
+        import.hash = Some("blake3".to_owned());
+        import.raw_leaves = Some(false);
+        import.chunker = Some("rabin".to_owned());
+        import.trickle = true;
+        import.max_file_links = Some(2);
+        import.max_directory_links = Some(3);
+        import.max_hamt_fanout = Some(16);
+        import.inline = Some(64);
+        import.profile = Some("p".to_owned());
+        let mut pin = PinOptions::default();
+        pin.name = "n".to_owned();
         let all = AddOptions {
-            pin: PinOptions { name: "n".to_owned(), ..PinOptions::default() },
-            import: ImportChoices {
-                cid_version: Some(1),
-                hash: Some("blake3".to_owned()),
-                raw_leaves: Some(false),
-                chunker: Some("rabin".to_owned()),
-                trickle: true,
-                max_file_links: Some(2),
-                max_directory_links: Some(3),
-                max_hamt_fanout: Some(16),
-                inline: Some(64),
-                profile: Some("p".to_owned()),
-            },
+            pin,
+            import,
             format: AddFormat::Car,
             is_local: true,
             no_pin: true,
@@ -226,6 +216,7 @@ mod tests {
             progress: true,
             preserve_mode: true,
             preserve_mtime: true,
+            size: None,
         };
         assert_eq!(
             query(&all),

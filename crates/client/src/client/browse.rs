@@ -3,81 +3,15 @@
 
 use super::{Call, Client, page::Page, pins::local};
 use crate::{ClientError, Lines, Scope};
-use cluster_api_types::{BulkChange, BulkOutcome, Event, GlobalPinInfo, Pin, Timestamp, Totals};
+use cluster_api_types::{BulkChange, BulkOutcome, Event, GlobalPinInfo, OwnedPin, Pin, Search, Totals};
 use http::Method;
-use std::collections::BTreeMap;
-
-/// Search filters. An unset field matches every pin.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Search {
-    /// Comma-separated pin types (when listing pins) or statuses (when listing statuses).
-    pub filter: Option<String>,
-    /// The exact name of the pin.
-    pub name: Option<String>,
-    /// The beginning of the pin's name.
-    pub name_prefix: Option<String>,
-    /// Key-value pairs that the pin's metadata must contain.
-    pub metadata: Vec<(String, String)>,
-    /// Matches only pins created at or after this time.
-    pub created_from: Option<Timestamp>,
-    /// Matches only pins created before this time.
-    pub created_before: Option<Timestamp>,
-    /// Sorts by the creation time.
-    pub order: Option<Order>,
-}
-
-/// The sort order of search results, by creation time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Order {
-    /// Newest first.
-    Newest,
-    /// Oldest first.
-    Oldest,
-}
-
-impl Search {
-    /// Returns whether a pin with this name, metadata and creation time matches, ignoring `filter` and `order`. Use
-    /// this for client-side filtering with Go servers, which return every pin.
-    pub fn finds(&self, name: &str, metadata: Option<&BTreeMap<String, String>>, created: Timestamp) -> bool {
-        let has = |(key, value): &(String, String)| metadata.and_then(|all| all.get(key)) == Some(value);
-        self.name.as_ref().is_none_or(|wanted| wanted == name)
-            && self.name_prefix.as_ref().is_none_or(|prefix| name.starts_with(prefix.as_str()))
-            && self.metadata.iter().all(has)
-            && self.created_from.is_none_or(|from| instant(created) >= instant(from))
-            && self.created_before.is_none_or(|before| instant(created) < instant(before))
-    }
-
-    pub(super) fn pairs(&self) -> Vec<(String, String)> {
-        let text =
-            |key: &str, value: &Option<String>| value.as_ref().map(|value| (key.to_owned(), value.clone()));
-        let time =
-            |key: &str, value: Option<Timestamp>| value.map(|value| (key.to_owned(), value.to_string()));
-        let order = self.order.map(|order| match order {
-            Order::Newest => "newest",
-            Order::Oldest => "oldest",
-        });
-        let mut pairs: Vec<_> = [
-            text("filter", &self.filter),
-            text("name", &self.name),
-            text("name-prefix", &self.name_prefix),
-            time("created-from", self.created_from),
-            time("created-before", self.created_before),
-            order.map(|order| ("order".to_owned(), order.to_owned())),
-        ]
-        .into_iter()
-        .flatten()
-        .collect();
-        pairs.extend(self.metadata.iter().map(|(key, value)| (format!("meta-{key}"), value.clone())));
-        pairs
-    }
-}
 
 impl Client {
     /// Lists the pins that a search finds (`GET /allocations`).
     ///
     /// # Errors
     /// [`ClientError`]; code 429 while the peer is still building an index that the search needs.
-    pub async fn search_pins(&self, search: &Search) -> Result<Lines<Pin>, ClientError> {
+    pub async fn search_pins(&self, search: &Search) -> Result<Lines<OwnedPin>, ClientError> {
         self.stream(searching("/allocations", search, Scope::Cluster)).await
     }
 
@@ -90,7 +24,7 @@ impl Client {
         search: &Search,
         limit: usize,
         cursor: Option<&str>,
-    ) -> Result<Page<Pin>, ClientError> {
+    ) -> Result<Page<OwnedPin>, ClientError> {
         self.page(searching("/allocations", search, Scope::Cluster), limit, cursor).await
     }
 
@@ -194,38 +128,8 @@ impl Client {
     }
 }
 
-fn instant(time: Timestamp) -> (i64, u32) {
-    (time.unix_seconds(), time.subsec_nanos())
-}
-
 fn searching(path: &str, search: &Search, scope: Scope) -> Call {
-    let pairs = search.pairs();
+    let pairs = search.to_query();
     Call::new(Method::GET, path)
         .query(pairs.iter().map(|(k, v)| (k.as_str(), v.as_str())).chain(local(scope)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_condition_of_a_search_is_sent() {
-        let search = Search {
-            filter: Some("pin".to_owned()),
-            name: Some("a b".to_owned()),
-            name_prefix: Some("a".to_owned()),
-            metadata: vec![("k".to_owned(), "v".to_owned())],
-            created_from: "2023-11-14T22:13:20Z".parse().ok(),
-            created_before: "2023-11-14T22:13:21Z".parse().ok(),
-            order: Some(Order::Newest),
-        };
-        let call = searching("/pins", &search, Scope::Local);
-        assert_eq!(
-            call.target,
-            "/pins?filter=pin&name=a%20b&name-prefix=a&created-from=2023-11-14T22%3A13%3A20Z&created-before=2023-11-14T22%3A13%3A21Z&order=newest&meta-k=v&local=true"
-        );
-        assert_eq!(searching("/pins", &Search::default(), Scope::Cluster).target, "/pins");
-        let page = searching("/pins", &Search::default(), Scope::Local).query([("limit", "7")]);
-        assert_eq!(page.target, "/pins?local=true&limit=7");
-    }
 }

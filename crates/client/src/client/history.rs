@@ -7,6 +7,7 @@ use http::Method;
 
 /// How to prune the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PruneOptions {
     /// Only find out whether it would be refused.
     pub dry_run: bool,

@@ -2,33 +2,11 @@
 
 use super::{Call, Client};
 use crate::Cid;
-use crate::{ClientError, Lines, Search};
+use crate::{ClientError, Lines};
 use cluster_api_types::{Certificate, Endpoints, OwnedPin, Owners, PinOwner, Takedown};
 use http::Method;
 
 impl Client {
-    /// Lists pins with the tenants that keep them: those of one `tenant`, or with `text` in a name or in that of an owner.
-    /// A Go peer ignores these two and names no owners.
-    ///
-    /// # Errors
-    /// See [`ClientError`].
-    pub async fn owned_pins(
-        &self,
-        search: &Search,
-        tenant: Option<&str>,
-        text: Option<&str>,
-    ) -> Result<Lines<OwnedPin>, ClientError> {
-        let pairs = search.pairs();
-        let more = [("tenant", tenant), ("search", text), ("owners", Some("true"))]
-            .into_iter()
-            .filter_map(|(key, value)| Some((key, value?)));
-        self.stream(
-            Call::new(Method::GET, "/allocations")
-                .query(pairs.iter().map(|(key, value)| (&**key, &**value)).chain(more)),
-        )
-        .await
-    }
-
     /// Lists the pins that a figure of the content's health counts, such as `below_minimum`.
     ///
     /// # Errors

@@ -11,6 +11,7 @@ use std::{io, time::Duration};
 
 /// Changes to the settings of a name. What is not set stays as it is.
 #[derive(Debug, Clone, Default, PartialEq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct NameSettings {
     /// How many versions stay pinned.
     pub keep: Option<u64>,
@@ -26,6 +27,7 @@ pub struct NameSettings {
 
 /// The formats of `ipfs key export`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub enum KeyFormat {
     /// `libp2p-protobuf-cleartext`
     #[default]
@@ -105,7 +107,7 @@ impl Names {
         self.object(call.settings(settings)).await
     }
 
-    /// Like [`Names::publish`], for content that is sent as by [`Client::add_of_size`] (`POST /names/{name}/upload`).
+    /// Like [`Names::publish`], for content that is sent as by [`Client::add`] (`POST /names/{name}/upload`).
     /// A CAR file that names no root must end with it.
     ///
     /// # Errors

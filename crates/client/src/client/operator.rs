@@ -10,6 +10,7 @@ use http::Method;
 
 /// Which entries of the audit log to return. An empty text selects all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct AuditFilter {
     /// Only those about this CID.
     pub cid: String,

@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Page<T> {
     /// The entries, up to the requested limit. A page may be short or empty even if more pages follow.
     pub entries: Vec<T>,

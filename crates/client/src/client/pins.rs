@@ -137,7 +137,7 @@ impl Client {
     fn pinning(&self, path: &IpfsPath, options: &PinOptions) -> Call {
         let query = options.to_query();
         let call = Call::new(Method::POST, &format!("/pins{}", path.as_str()));
-        call.query(query.iter().map(|(k, v)| (k.as_str(), v.as_str()))).optional("shard", self.is_sharded)
+        call.query(query.iter().map(|(k, v)| (k.as_str(), v.as_str())))
     }
 }
 

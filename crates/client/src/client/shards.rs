@@ -1,4 +1,4 @@
-//! Sharded roots (reference/shards.md). They need peers of release 0.6.0.
+//! Sharded roots (reference/shards.md).
 
 use super::{Call, Client};
 use crate::{Cid, ClientError, Lines};
@@ -6,13 +6,6 @@ use cluster_api_types::Shard;
 use http::Method;
 
 impl Client {
-    /// Returns a client whose pins and uploads are cut into shards of `PinOptions::shard_size` bytes, or else are whole. A pin
-    /// in the other form is converted. Other peers ignore this, or understand something else: see [`Client::knows_shards`].
-    #[must_use]
-    pub fn sharding(&self, is_sharded: bool) -> Self {
-        Self { is_sharded: Some(is_sharded), ..self.clone() }
-    }
-
     /// Returns whether the peer can shard content.
     ///
     /// # Errors

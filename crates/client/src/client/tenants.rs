@@ -8,6 +8,7 @@ use http::Method;
 
 /// Whose usage to return, and for which days. An empty text gives the default.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct UsageFilter {
     /// Only this tenant.
     pub tenant: String,

@@ -142,7 +142,9 @@ async fn local_adds_go_to_this_peer_alone_and_it_is_among_the_allocations() {
 #[tokio::test]
 async fn small_entries_may_need_no_blocks_at_all() {
     let cluster = FakeCluster::of(2);
-    let import = ImportChoices { inline: Some(32), cid_version: Some(1), ..ImportChoices::default() };
+    let mut import = ImportChoices::default();
+    import.inline = Some(32);
+    import.cid_version = Some(1);
     let entries =
         cluster.entries(AddRequest { import, ..AddRequest::default() }, file("a", "hi").into()).await;
     assert_eq!((entries[0].cid.as_str(), entries[0].copies), ("bafkqaatine", Some(2)));

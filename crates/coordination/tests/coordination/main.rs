@@ -4,4 +4,5 @@
 mod adding;
 mod block_release;
 mod informers;
+mod releases;
 mod tracker_worker;

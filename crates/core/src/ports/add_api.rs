@@ -89,6 +89,7 @@ pub enum AddFormat {
 
 /// Chunking and DAG layout options, named after the flags of `ipfs add`. `None` means the option was not given.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
 pub struct ImportChoices {
     /// The `cid-version` option: the CID version to use.
     pub cid_version: Option<i64>,

@@ -1,2 +1,2 @@
-//! Has no code. It turns on each feature of a library that only one of `cluster-service` and `cluster-ctl` needs. If a
+//! Has no code. It turns on each feature of a library that only some of the three programs need. If a
 //! feature differed, installing the second program would build that library again, and all that depend on it.

@@ -11,7 +11,7 @@ use cluster_core::{
     claims::Owner,
     ports::{
         BoxFuture, RecordRouting,
-        add_api::{AddPiece, AddRequest, ImportChoices},
+        add_api::{AddPiece, AddRequest},
         content::SourceError,
         name_api::{NameEdit, NameRef, NewContent},
     },
@@ -60,11 +60,7 @@ async fn publish(world: &World) -> Option<()> {
     let machine = world.writer()?;
     let rolls_back = world.chance(35);
     let replication = some_factors(world)?;
-    let import = ImportChoices {
-        chunker: Some("size-32".to_owned()),
-        cid_version: Some(1),
-        ..ImportChoices::default()
-    };
+    let import = super::using::small_chunks();
     // All versions share their first block.
     let bytes = AddPiece::Bytes([[0; 32], world.bytes()].concat().into());
     let pieces = stream::iter(

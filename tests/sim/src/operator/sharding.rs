@@ -11,12 +11,7 @@ use bytes::Bytes;
 use cluster_core::{
     Cid, Pin, PinKey, PinOptions,
     access::Caller,
-    ports::{
-        Datastore,
-        add_api::{AddRequest, ImportChoices},
-        cluster_api::PinRequest,
-        consensus::Precondition,
-    },
+    ports::{Datastore, add_api::AddRequest, cluster_api::PinRequest, consensus::Precondition},
     shards::{Record, State, read},
 };
 use futures_util::{StreamExt, stream};
@@ -42,11 +37,7 @@ fn record_of(machine: &Machine, root: &Cid) -> Option<Record> {
 
 async fn add(world: &World, machine: &Machine) -> Option<()> {
     let request = AddRequest {
-        import: ImportChoices {
-            chunker: Some("size-16384".to_owned()),
-            cid_version: Some(1),
-            ..Default::default()
-        },
+        import: super::using::chunks_of(16384),
         pin: PinOptions {
             replication: some_factors(world)?,
             shard_size: SHARD_SIZE as u64,

@@ -89,7 +89,14 @@ pub(super) fn api_for(whole: Arc<ClusterApi>, by: &Caller) -> Result<Arc<Cluster
 
 /// Makes a root with a few leaves of even a small file.
 pub(super) fn small_chunks() -> ImportChoices {
-    ImportChoices { chunker: Some("size-32".to_owned()), cid_version: Some(1), ..ImportChoices::default() }
+    chunks_of(32)
+}
+
+pub(super) fn chunks_of(bytes: usize) -> ImportChoices {
+    let mut import = ImportChoices::default();
+    import.chunker = Some(format!("size-{bytes}"));
+    import.cid_version = Some(1);
+    import
 }
 
 pub(super) async fn upload(world: &World, machine: &Machine, by: Caller, bytes: [u8; 96]) -> Option<Cid> {

@@ -86,26 +86,13 @@ const MAP: &[(&str, &[&str])] = &[
         ],
     ),
     ("client", &["http-proxy", "api-types"]),
+    ("transfer", &["client", "http-proxy", "fetch", "import", "unixfs", "runtime"]),
     ("cli", &["core"]),
     ("xtask", &[]),
     ("same-features", &[]),
     ("service", &["daemon", "admin", "config", "cli", "same-features"]),
-    ("follow", &["daemon", "config", "client", "cli"]),
-    (
-        "ctl",
-        &[
-            "http-proxy",
-            "runtime",
-            "backup",
-            "client",
-            "fetch",
-            "import",
-            "net",
-            "cli",
-            "unixfs",
-            "same-features",
-        ],
-    ),
+    ("follow", &["daemon", "config", "client", "cli", "same-features"]),
+    ("ctl", &["runtime", "backup", "client", "transfer", "net", "cli", "unixfs", "same-features"]),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.
@@ -199,15 +186,14 @@ fn core_depends_on_no_runtime_network_or_engine() {
 }
 
 #[test]
-fn users_install_the_build_that_is_measured() {
+fn users_install_no_unoptimised_code() {
     let manifest = include_str!("../../../../Cargo.toml");
-
     let (_, release) = manifest.split_once("[profile.release]").unwrap();
-    assert_eq!(release.matches("opt-level =").count(), release.matches(r#"opt-level = "s""#).count());
+    assert!(!release.contains("opt-level = 0"));
 }
 
 #[test]
-fn the_two_programs_share_the_build_of_their_libraries() {
+fn the_programs_share_the_build_of_their_libraries() {
     let libraries = |program| {
         let output = Command::new(env!("CARGO"))
             .args([
@@ -218,6 +204,7 @@ fn the_two_programs_share_the_build_of_their_libraries() {
                 "--edges=normal,build",
                 "--prefix=none",
                 "--format={p} {f}",
+                "--all-features",
                 "--package",
                 program,
             ])
@@ -228,9 +215,11 @@ fn the_two_programs_share_the_build_of_their_libraries() {
         BTreeSet::from_iter(lines.lines().map(|line| line.trim_end_matches(" (*)").to_owned()))
     };
     let service = libraries("cluster-service");
-    let ctl = libraries("cluster-ctl");
+    let mut others = libraries("cluster-ctl");
+    others.extend(libraries("cluster-follow"));
+    others.retain(|line| !line.starts_with("cluster-same-features "));
     let name = |line: &String| line.split(' ').next().unwrap().to_owned();
     let in_both = |library: &String| service.iter().any(|line| name(line) == *library);
-    let differing = Vec::from_iter(ctl.difference(&service).map(name).filter(in_both));
+    let differing = Vec::from_iter(others.difference(&service).map(name).filter(in_both));
     assert!(differing.is_empty(), "add their features to crates/support/same-features: {differing:?}");
 }

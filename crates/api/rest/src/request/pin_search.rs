@@ -5,52 +5,15 @@ use crate::{
     tenants::TenantMeant,
 };
 use cluster_api_server::{admission::auth::caller, query::Query};
-use cluster_api_types::Timestamp;
-use cluster_core::{
-    PinKindFilter, UnixMillis,
-    pinset::search::{PinSearch, SearchOrder},
-};
+use cluster_api_types::{Search, SearchError};
+use cluster_core::{PinKindFilter, pinset::search::PinSearch};
 use http::request::Parts;
 
-/// An invalid query parameter. The error message is returned in a 400 response.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PinSearchError {
-    #[error("{name} must be a time such as 2026-01-31T12:00:00Z, not before 1970")]
-    Time { name: &'static str },
-    #[error("order must be newest or oldest; a tenant can also give name or largest")]
-    Order,
-}
-
 /// Parses the filter and sort parameters. `kinds` is the `filter` parameter, already parsed by the caller.
-pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearch, PinSearchError> {
-    let text = |name| query.get(name).map(str::to_owned);
-    let time = |name: &'static str| {
-        let Some(text) = query.get(name) else { return Ok(None) };
-        let time: Timestamp = text.parse().map_err(|_| PinSearchError::Time { name })?;
-        let seconds = u64::try_from(time.unix_seconds()).map_err(|_| PinSearchError::Time { name })?;
-        // Pin timestamps are whole seconds, so rounding the bound up to a whole second selects the same pins.
-        let up = u64::from(time.subsec_nanos() > 0);
-        Ok(Some(UnixMillis(seconds.saturating_add(up).saturating_mul(1000))))
-    };
-    Ok(PinSearch {
-        kinds,
-        name: text("name"),
-        name_prefix: text("name-prefix"),
-        name_part: text("name-contains"),
-        text: text("search"),
-        metadata: query.metadata().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
-        created_from: time("created-from")?,
-        created_before: time("created-before")?,
-        order: match query.get("order") {
-            None => SearchOrder::Any,
-            Some("newest") => SearchOrder::Newest,
-            Some("oldest") => SearchOrder::Oldest,
-            Some("name") => SearchOrder::Name,
-            Some("largest") => SearchOrder::Largest,
-            Some(_) => return Err(PinSearchError::Order),
-        },
-        ..PinSearch::default()
-    })
+pub(crate) fn search(query: &Query<'_>, kinds: PinKindFilter) -> Result<PinSearch, SearchError> {
+    let metadata = query.metadata().map(|(key, value)| (key.to_owned(), value.to_owned()));
+    let search = Search::from_query(&|name| query.get(name), metadata.collect())?;
+    Ok(PinSearch { kinds, ..search.conditions() })
 }
 
 /// Like [`search`], with the parameter `tenant`. A tenant's own view needs none.
@@ -66,8 +29,9 @@ pub(crate) fn of_request(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cluster_core::{UnixMillis, pinset::search::SearchOrder};
 
-    fn parse(query: &str) -> Result<PinSearch, PinSearchError> {
+    fn parse(query: &str) -> Result<PinSearch, SearchError> {
         search(&Query::parse(Some(query)), PinKindFilter::ALL)
     }
 
@@ -89,11 +53,5 @@ mod tests {
                 ..PinSearch::default()
             }
         );
-        assert_eq!(parse("created-from=yesterday"), Err(PinSearchError::Time { name: "created-from" }));
-        assert_eq!(
-            parse("created-before=1960-01-01T00:00:00Z"),
-            Err(PinSearchError::Time { name: "created-before" })
-        );
-        assert_eq!(parse("order=up"), Err(PinSearchError::Order));
     }
 }

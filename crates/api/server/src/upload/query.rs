@@ -85,18 +85,17 @@ impl AddQuery {
         switch("hidden")?;
         let inline_limit = number(query, "inline-limit")?.unwrap_or(INLINE_LIMIT);
         let text = |name| query.get(name).map(str::to_owned);
-        let import = ImportChoices {
-            cid_version: number(query, "cid-version")?,
-            hash: text("hash"),
-            raw_leaves: switch("raw-leaves")?,
-            chunker: text("chunker"),
-            trickle: is_trickle,
-            max_file_links: number(query, "max-file-links")?,
-            max_directory_links: number(query, "max-directory-links")?,
-            max_hamt_fanout: number(query, "max-hamt-fanout")?,
-            inline: switch("inline")?.unwrap_or(false).then_some(inline_limit),
-            profile: text("profile"),
-        };
+        let mut import = ImportChoices::default();
+        import.cid_version = number(query, "cid-version")?;
+        import.hash = text("hash");
+        import.raw_leaves = switch("raw-leaves")?;
+        import.chunker = text("chunker");
+        import.trickle = is_trickle;
+        import.max_file_links = number(query, "max-file-links")?;
+        import.max_directory_links = number(query, "max-directory-links")?;
+        import.max_hamt_fanout = number(query, "max-hamt-fanout")?;
+        import.inline = switch("inline")?.unwrap_or(false).then_some(inline_limit);
+        import.profile = text("profile");
         let no_pin = switch("no-pin")?.unwrap_or(false) || switch("pin")? == Some(false);
         let is_local = switch("local")?.unwrap_or(false);
         let progress = switch("progress")?.unwrap_or(false);
@@ -169,18 +168,17 @@ mod tests {
         assert_eq!(got.kept, KeptAttributes { mode: true, mtime: true });
         let AddRequest { import, format, pin, expires_in, is_local, no_pin, wrap, progress, .. } =
             got.request;
-        let expected = ImportChoices {
-            cid_version: Some(1),
-            hash: Some("blake3".to_owned()),
-            raw_leaves: Some(false),
-            chunker: Some("rabin".to_owned()),
-            trickle: true,
-            max_file_links: Some(9),
-            max_directory_links: Some(8),
-            max_hamt_fanout: Some(16),
-            inline: Some(64),
-            profile: Some("unixfs-v1-2025".to_owned()),
-        };
+        let mut expected = ImportChoices::default();
+        expected.cid_version = Some(1);
+        expected.hash = Some("blake3".to_owned());
+        expected.raw_leaves = Some(false);
+        expected.chunker = Some("rabin".to_owned());
+        expected.trickle = true;
+        expected.max_file_links = Some(9);
+        expected.max_directory_links = Some(8);
+        expected.max_hamt_fanout = Some(16);
+        expected.inline = Some(64);
+        expected.profile = Some("unixfs-v1-2025".to_owned());
         assert_eq!((import, format), (expected, AddFormat::Files));
         assert_eq!((pin.name.as_str(), pin.replication.min, pin.pin_update), ("a", 2, None));
         assert_eq!(expires_in, Some(std::time::Duration::from_secs(3600)));

@@ -39,6 +39,7 @@ impl PinOptions {
             user_allocations: (!user_allocations.is_empty()).then(|| cache.peers(user_allocations)),
             expire_at: Timestamp::from(options.expire_at),
             expire_in: None,
+            shard: None,
             metadata: (!options.metadata.is_empty()).then(|| options.metadata.clone()),
             pin_update: options.pin_update.as_ref().map(CidText::from),
             origins: Some(cache.addresses(&options.origins)),

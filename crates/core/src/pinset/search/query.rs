@@ -1,7 +1,8 @@
 //! The conditions and the order of a search for pins.
 
-use crate::{Pin, PinKindFilter, PinOptions, UnixMillis, claims::Owner};
+use crate::{Pin, PinKindFilter, UnixMillis, claims::Owner};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 
 /// A query. A pin matches when it meets every condition that is given.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,20 +74,24 @@ impl PinSearch {
 
     /// Returns whether a pin matches.
     pub fn matches(&self, pin: &Pin) -> bool {
-        let created = pin.created_millis();
         self.kinds.matches(pin.kind)
-            && self.matches_labels(&pin.options)
+            && self.matches_labels(&pin.options.name, &pin.options.metadata)
             && self.text.as_ref().is_none_or(|text| contains(&pin.options.name, text))
-            && self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
+            && self.matches_time(pin.created_millis())
+    }
+
+    /// Returns whether a time of creation is within the bounds.
+    pub fn matches_time(&self, created: Option<UnixMillis>) -> bool {
+        self.created_from.is_none_or(|from| created.is_some_and(|at| at >= from))
             && self.created_before.is_none_or(|before| created.is_some_and(|at| at < before))
     }
 
     /// Returns whether the name and the metadata meet the conditions that no claim could meet in their place.
-    pub(crate) fn matches_labels(&self, options: &PinOptions) -> bool {
-        self.name.as_ref().is_none_or(|name| *name == options.name)
-            && self.name_prefix.as_ref().is_none_or(|prefix| options.name.starts_with(prefix.as_str()))
-            && self.name_part.as_ref().is_none_or(|part| contains(&options.name, part))
-            && self.metadata.iter().all(|(key, value)| options.metadata.get(key) == Some(value))
+    pub fn matches_labels(&self, name: &str, metadata: &BTreeMap<String, String>) -> bool {
+        self.name.as_ref().is_none_or(|wanted| wanted == name)
+            && self.name_prefix.as_ref().is_none_or(|prefix| name.starts_with(prefix.as_str()))
+            && self.name_part.as_ref().is_none_or(|part| contains(name, part))
+            && self.metadata.iter().all(|(key, value)| metadata.get(key) == Some(value))
     }
 
     /// Hashes the query, together with any other parameters that affect the results (`also`). Pagination cursors embed

@@ -40,8 +40,10 @@ pub fn next_shown(
     limit: usize,
 ) -> Result<Vec<Record>, StoreError> {
     // A derived record is listed with the labels of its claims.
-    let may_match =
-        |record: &Record| record.is_live() && (record.is_derived || search.matches_labels(&record.options));
+    let may_match = |record: &Record| {
+        record.is_live()
+            && (record.is_derived || search.matches_labels(&record.options.name, &record.options.metadata))
+    };
     let mut page = Vec::new();
     for (entry, _) in cursor.next_page_of(view, limit)? {
         let Some(root) = by_id(view, id_in(&entry))?.filter(may_match).and_then(|it| it.root) else {

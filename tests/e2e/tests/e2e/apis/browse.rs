@@ -99,7 +99,7 @@ async fn bulk_changes_pages_searches_and_totals() {
         ] {
             let wanted: BTreeSet<String> = wanted.into_iter().map(|number| cid(number).to_string()).collect();
             let pins = all(member.client.search_pins(search).await.unwrap()).await;
-            assert_eq!(pins.iter().map(|pin| pin.cid.to_string()).collect::<BTreeSet<_>>(), wanted);
+            assert_eq!(pins.iter().map(|found| found.pin.cid.to_string()).collect::<BTreeSet<_>>(), wanted);
             for limit in [3, 1000] {
                 let found = pages(&member.client, search, Scope::Cluster, limit).await;
                 assert!(found.iter().all(|(_, count)| *count == 3));

@@ -13,11 +13,7 @@ use bytes::Bytes;
 use cluster_core::{
     Cid, Pin, PinOptions, ReplicationFactors,
     access::Caller,
-    ports::{
-        add_api::{AddRequest, ImportChoices},
-        cluster_api::PinRequest,
-        consensus::Precondition,
-    },
+    ports::{add_api::AddRequest, cluster_api::PinRequest, consensus::Precondition},
 };
 use std::sync::Arc;
 
@@ -59,8 +55,7 @@ impl File {
     }
 
     pub(super) fn request(&self, holder: Option<&Machine>) -> AddRequest {
-        let chunker = Some(format!("size-{}", self.chunks[0].len()));
-        let import = ImportChoices { chunker, cid_version: Some(1), ..ImportChoices::default() };
+        let import = crate::operator::using::chunks_of(self.chunks[0].len());
         AddRequest { import, pin: self.options(holder), ..AddRequest::default() }
     }
 }

@@ -37,7 +37,8 @@ pub(super) async fn upload_on(
     cid: Cid,
 ) -> Option<()> {
     let due = ledger.accounts.get_mut(owner)?.pins.entry(cid).or_insert(Due::Either);
-    let import = ImportChoices { cid_version: Some(1), ..ImportChoices::default() };
+    let mut import = ImportChoices::default();
+    import.cid_version = Some(1);
     let request = AddRequest { import, by: caller(owner), ..AddRequest::default() };
     world.say(format_args!("{owner} uploads {cid}"));
     send(world, machine, request, ledger.content.get(&cid)?.clone()).await?;

@@ -134,3 +134,21 @@ fn a_spare_fetches_a_plain_upload_from_the_surviving_holder() {
 fn the_client_sends_again_what_only_a_dead_holder_had() {
     assert!(a_holder_dies_late(&[Node, Node], "", 1).contains("resumes"));
 }
+
+#[test]
+fn the_example_for_rust_programs_resumes_after_it_was_killed() {
+    let site = Site::with_film(&[Node]);
+    let mut example = std::process::Command::new(env!("CARGO_BIN_EXE_round-trip"));
+    example.current_dir(site.peer().path("")).args([&site.proxy.address.to_string(), "tree", "copy"]);
+    let held = site.proxy.hold_upload_after(BREAK_AT);
+    let running = KillOnDrop(example.stderr(std::process::Stdio::null()).spawn().unwrap());
+    let connection = held.recv_timeout(LIMIT).unwrap();
+    drop(running);
+    drop(connection);
+
+    site.proxy.reset();
+    let printed = cluster_e2e::operator::Ran::of(&mut example).ok();
+    let sent = site.proxy.reset().uploaded;
+    assert!(sent < SIZE && printed.ends_with("wrote copy, verified"), "{sent} {printed}");
+    site.run("diff -r --no-dereference tree copy");
+}

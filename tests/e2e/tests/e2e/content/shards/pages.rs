@@ -21,7 +21,7 @@ async fn names(client: &Client, search: &Search, limit: usize) -> Vec<String> {
     loop {
         let page = client.page_of_pins(search, limit, cursor.as_deref()).await.unwrap();
         assert!(page.entries.len() == limit || (page.entries.len() < limit && page.next.is_none()));
-        found.extend(page.entries.into_iter().map(|pin| pin.options.name));
+        found.extend(page.entries.into_iter().map(|found| found.pin.options.name));
         cursor = page.next;
         if cursor.is_none() {
             return found;
@@ -36,6 +36,7 @@ async fn pages_of_any_size_give_the_same_listing() {
     let client = &archive.peer().client;
     let oldest_first = Search { order: Some(Order::Oldest), ..Search::default() };
     let by_age = client.page_of_pins(&oldest_first, 100, None).await.unwrap().entries;
+    let by_age = Vec::from_iter(by_age.into_iter().map(|found| found.pin));
     assert_eq!(by_age.len(), 8);
 
     for order in [None, Some(Order::Newest), Some(Order::Oldest)] {
