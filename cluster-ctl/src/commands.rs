@@ -91,7 +91,7 @@ pub(crate) enum Command {
     Files(files::FilesCommand),
     /// Pin and unpin content, and list the pinset
     #[command(subcommand)]
-    Pin(Box<pin::PinCommand>),
+    Pin(pin::PinCommand),
     /// Show the status of pins on each peer
     ///
     /// Without a CID it shows all pins.
@@ -258,7 +258,7 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Audit(args) => audit::audit(session, args).await,
         Command::History { command } => history::history(session, command).await,
         Command::Peers(command) => peers::peers(session, command).await,
-        Command::Pin(command) => pin::pin(session, *command).await,
+        Command::Pin(command) => pin::pin(session, command).await,
         Command::Status(args) => status::status(session, args).await,
         Command::Rebalance(args) => repair::rebalance(session, args).await,
         Command::Repair(command) => repair::repair(session, command).await,

@@ -27,7 +27,7 @@ pub(crate) struct SearchArgs {
 /// A flag for each of [`Search::NAME_CONDITIONS`], such as `--name-prefix`.  `S` is how a command presents them.
 #[derive(Debug)]
 pub(crate) struct NameArgs<S: NameFlagStyle = ForListing> {
-    pub(crate) search: Search,
+    pub(crate) search: Box<Search>,
     style: PhantomData<S>,
 }
 
@@ -74,7 +74,7 @@ impl<S: NameFlagStyle> FromArgMatches for NameArgs<S> {
         for condition in &Search::NAME_CONDITIONS {
             *(condition.field)(&mut search) = matches.get_one(S::long(condition)).cloned();
         }
-        Ok(Self { search, style: PhantomData })
+        Ok(Self { search: search.into(), style: PhantomData })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -95,7 +95,7 @@ enum OrderArg {
 /// client.
 pub(crate) fn parse(args: &SearchArgs, filter: &str) -> Result<Option<Search>, Failure> {
     let SearchArgs { names, metadata, order } = args;
-    if names.search == Search::default() && metadata.is_empty() && order.is_none() {
+    if *names.search == Search::default() && metadata.is_empty() && order.is_none() {
         return Ok(None);
     }
     Ok(Some(Search {
@@ -106,6 +106,6 @@ pub(crate) fn parse(args: &SearchArgs, filter: &str) -> Result<Option<Search>, F
             OrderArg::Newest => Order::Newest,
             OrderArg::Oldest => Order::Oldest,
         }),
-        ..names.search.clone()
+        ..*names.search.clone()
     }))
 }

@@ -7,7 +7,7 @@ use crate::{
     output::{self, Kind, Output},
     progress::Progress,
 };
-use cluster_api_types::{Pin, TextCache, json};
+use cluster_api_types::{Pin, TextCache};
 use cluster_config::Prepared;
 use cluster_core::{
     pinset::counters::Counters,

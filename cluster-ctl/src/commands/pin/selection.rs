@@ -158,7 +158,7 @@ impl SelectionArgs {
             text: self.text.clone(),
             with_owners: true,
             metadata: metadata.into_iter().collect(),
-            ..self.names.search.clone()
+            ..*self.names.search.clone()
         };
         Ok(Listing { search, health: self.health.clone() })
     }

@@ -1,9 +1,13 @@
 //! A writer whose release is too old.
 
 use cluster_coordination::{PeerQuery, PeerSettings};
-use cluster_core::{Metric, Pin, UnixNanos, ports::cluster_api::PinRequest};
+use cluster_core::{
+    Metric, Pin,
+    metric::UnixNanos,
+    ports::{cluster_api::PinRequest, consensus::Precondition},
+};
 use cluster_runtime::now;
-use cluster_testkit::{adding::FakeCluster, made_up_cid};
+use cluster_testkit::{adding::FakeCluster, cids::made_up_cid};
 use std::time::Duration;
 
 /// The ping of a peer that lacks most of the capabilities of 0.6.0.
@@ -29,7 +33,14 @@ async fn a_writer_that_is_too_old_is_named_in_the_refusal_and_for_doctor() {
         partitionable: false,
         received_at: UnixNanos::default(),
     });
-    let request = PinRequest::from(Pin::new(made_up_cid(1).unwrap()));
+    let request = PinRequest {
+        pin: Pin::new(made_up_cid(1).unwrap()),
+        expires_in: None,
+        precondition: Precondition::None,
+        request_id: None,
+        replaces: None,
+        by: Default::default(),
+    };
     let refusal = cluster.peer.api.shards().unwrap().pin_as(request, true).await.unwrap_err().to_string();
     for text in [refusal, named_for_doctor(&cluster).await.unwrap()] {
         assert!(text.contains("veteran") && text.contains("runs a release before 0."), "{text}");
