@@ -1,13 +1,9 @@
 //! A writer whose release is too old.
 
 use cluster_coordination::{PeerQuery, PeerSettings};
-use cluster_core::{
-    Metric, Pin,
-    metric::UnixNanos,
-    ports::{cluster_api::PinRequest, consensus::Precondition},
-};
+use cluster_core::{Metric, metric::UnixNanos};
 use cluster_runtime::now;
-use cluster_testkit::{adding::FakeCluster, cids::made_up_cid};
+use cluster_testkit::adding::FakeCluster;
 use std::time::Duration;
 
 /// The ping of a peer that lacks most of the capabilities of 0.6.0.
@@ -33,16 +29,10 @@ async fn a_writer_that_is_too_old_is_named_in_the_refusal_and_for_doctor() {
         partitionable: false,
         received_at: UnixNanos::default(),
     });
-    let request = PinRequest {
-        pin: Pin::new(made_up_cid(1).unwrap()),
-        expires_in: None,
-        precondition: Precondition::None,
-        request_id: None,
-        replaces: None,
-        by: Default::default(),
-    };
-    let refusal = cluster.peer.api.shards().unwrap().pin_as(request, true).await.unwrap_err().to_string();
+    let tenants = cluster.peer.api.tenants().unwrap();
+    let created = tenants.create("acme".parse().unwrap(), Box::new(|_| ())).await;
+    let refusal = created.err().unwrap().to_string();
     for text in [refusal, named_for_doctor(&cluster).await.unwrap()] {
-        assert!(text.contains("veteran") && text.contains("runs a release before 0."), "{text}");
+        assert!(text.contains("veteran") && text.contains("runs a release before 0.6.0"), "{text}");
     }
 }

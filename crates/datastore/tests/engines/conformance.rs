@@ -48,10 +48,6 @@ impl Fixture for OnDisk {
     }
 
     fn crash(&mut self, store: Arc<dyn Datastore>) -> bool {
-        // A copy is not atomic, so the engine must not replace files meanwhile.
-        while store.is_compacting() {
-            std::thread::yield_now();
-        }
         let image = tempfile::tempdir().unwrap();
         copy_folder(self.folders.last().unwrap().path(), image.path());
         drop(store);

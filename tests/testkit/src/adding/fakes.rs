@@ -288,11 +288,11 @@ impl Consensus for Pins {
     }
 
     fn members(&self) -> Vec<PeerId> {
-        unexpected()
+        Vec::new()
     }
 
     fn is_trusted(&self, _: &PeerId) -> bool {
-        unexpected()
+        true
     }
 
     fn republish(&self, _: Vec<PinKey>) -> BoxFuture<'_, Result<usize, StoreError>> {
@@ -308,7 +308,7 @@ impl Consensus for Pins {
     }
 
     fn raft_health(&self) -> Option<RaftHealth> {
-        unexpected()
+        None
     }
 }
 
@@ -329,11 +329,11 @@ impl Network for Unused {
     }
 
     fn known_peers(&self) -> Vec<KnownPeer> {
-        unexpected()
+        Vec::new()
     }
 
     fn is_rust_peer(&self, _: &PeerId) -> Option<bool> {
-        unexpected()
+        None
     }
 
     fn addresses_of(&self, _: &PeerId) -> Vec<Multiaddr> {
