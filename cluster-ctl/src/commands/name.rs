@@ -178,7 +178,7 @@ pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<
     }
 }
 
-/// An older peer does not tell them, which is no failure of the command.
+/// The peer may refuse to list them, which is no failure of the command.
 async fn note_certificates(session: &mut Session, only: Option<&str>) {
     let Ok(mut all) = session.client.certificates().await else { return };
     while let Some(Ok(one)) = all.next().await {

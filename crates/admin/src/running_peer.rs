@@ -51,7 +51,7 @@ pub(crate) fn client(config: &Config, environment: &Environment) -> Option<Clien
     Some(client)
 }
 
-/// Asks the peer what it has. Returns `None` if it does not say, as an earlier release does not.
+/// Asks the peer what it has. Returns `None` if it does not say.
 pub(crate) fn preview(config: &Config, environment: &Environment) -> Option<BackupPreview> {
     ask(config, environment, async |client| client.backup_preview().await.ok())
 }

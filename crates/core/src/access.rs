@@ -179,7 +179,7 @@ pub struct Grant {
 
 impl Row for Grant {
     fn encode(&self) -> Vec<u8> {
-        // 0.3.0 reads only version 1. Otherwise it would take a tenant's token for the operator's.
+        // All peers must write the same bytes for a token, so it gets the lowest version that can hold it.
         let row = match &self.publishes {
             Some(label) => RowWriter::new(3).bytes(label.as_str().as_bytes()),
             None => RowWriter::new(if self.tenant.is_some() { 2 } else { 1 }),

@@ -34,7 +34,7 @@ pub struct Tenant {
     pub ranks: Ranks,
     /// When it was removed. The row stays, so that its pins are known to have no owner.
     pub removed: Option<UnixMillis>,
-    /// Whether the removal wins over later changes. Not beside a writer of 0.4.0, which would merge the row differently.
+    /// Whether the removal wins over later changes. Rows that 0.4.0 has stored lack this.
     /// `tenant restore` leaves this set, so that it wins in turn.
     pub is_removal_final: bool,
 }

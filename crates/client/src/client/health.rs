@@ -36,7 +36,7 @@ impl Client {
     /// Returns how the writers reach each other (`GET /health/network`; not in Go IPFS Cluster).
     ///
     /// # Errors
-    /// [`ClientError`]; code 404 from a Go peer, and from releases before 0.6.0.
+    /// [`ClientError`]; code 404 from a Go peer.
     pub async fn network_health(&self) -> Result<NetworkHealth, ClientError> {
         self.object(Call::new(Method::GET, "/health/network")).await
     }

@@ -57,7 +57,7 @@ pub struct Delta {
     #[prost(string, tag = "4")]
     pub dag_name: String,
     /// A random number for a chain of blocks by one process, each of which has the one before as an ancestor. Go peers
-    /// and earlier releases neither write nor read it.
+    /// neither write nor read it.
     #[prost(fixed64, optional, tag = "100")]
     pub run: Option<u64>,
     /// Rows of tables that were written together with these pins, encrypted. Go peers do not read them.

@@ -31,7 +31,7 @@ pub struct Floor {
     /// For each run, the priority of its last pruned block.
     #[prost(btree_map = "fixed64, uint64", tag = "4")]
     pub runs: BTreeMap<u64, u64>,
-    /// For each run, the first bytes of that block's ID. Earlier releases drop these.
+    /// For each run, the first bytes of that block's ID. An old floor has none.
     #[prost(btree_map = "fixed64, fixed64", tag = "5")]
     pub tips: BTreeMap<u64, u64>,
 }

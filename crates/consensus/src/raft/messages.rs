@@ -71,7 +71,7 @@ pub(super) enum Request {
     Newcomer,
 }
 
-/// The answer to [`Request::Append`]. It lacks openraft's conflict hint, which earlier releases cannot read. The leader
+/// The answer to [`Request::Append`]. It lacks openraft's conflict hint, which 0.6.0 cannot read. The leader
 /// finds the last common entry by binary search instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum AppendAnswer {

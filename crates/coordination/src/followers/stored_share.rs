@@ -7,7 +7,7 @@ use cluster_core::{
 };
 use std::collections::BTreeMap;
 
-/// Of what follows the first number. Release 0.5.0 reads and writes only that number.
+/// The version of what follows the first number. A row that 0.5.0 has stored has only that number.
 const VERSION: u8 = 1;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -316,7 +316,7 @@ impl HealthApi for Health {
             for peer in peers {
                 let bytes = match self.discard_on(peer).await {
                     Err(CallError::Refused { .. }) => continue,
-                    // An earlier release has no unclaimed blocks.
+                    // 0.6.0 has no unclaimed blocks.
                     Err(error) if is_unknown(&error) => continue,
                     bytes => bytes.map_err(|error| error.to_string()),
                 };

@@ -65,7 +65,7 @@ impl CopyConfirmer {
             }
         }
         // Go peers say `pinned` only of pins that are allocated to them, and ask their daemon about a
-        // single pin. If the daemon is down, an older release answers from its store, but cannot name the daemon.
+        // single pin.
         let daemon =
             self.roster.calls(peer).id().await?.ipfs.map_err(|message| CallError::Failed { message })?.id;
         let statuses = PinCall::Status.ask(&self.roster, peer, keys).await.into_iter().flatten();

@@ -128,6 +128,6 @@ pub(crate) struct Strays {
     /// The first of them.
     pub(crate) roots: Vec<Root>,
     /// When the last of the daemon's other pins entered its state, in milliseconds since 1970 by the peer's clock. Until
-    /// then, it may have been a stray. Older releases do not say.
+    /// then, it may have been a stray. 0.6.0 does not say.
     pub(crate) last_change: Option<u64>,
 }

@@ -82,7 +82,7 @@ impl Row for Name {
             })
         });
         let to = to.int(self.problem.0.0).bytes(self.problem.1.as_bytes());
-        // Otherwise the row is that of 0.4.0, which members of Raft with that release must compute too.
+        // A zero is left out, as in the rows that are stored already.
         if self.reserved > 0 { to.int(self.reserved).finish() } else { to.finish() }
     }
 

@@ -193,7 +193,7 @@ impl ContentSource for Calls {
 
     fn probe<'a>(&'a self, cids: &'a [LongCid]) -> BoxFuture<'a, Result<Vec<bool>, SourceError>> {
         Box::pin(async {
-            // The peers of 0.4.0 cannot be probed.
+            // Only a crowd has enough peers for probes to matter.
             if !self.link.world.setup.is_crowd {
                 return Ok(vec![true; cids.len()]);
             }

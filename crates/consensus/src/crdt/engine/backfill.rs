@@ -1,5 +1,5 @@
 //! Fetches the bytes of the blocks whose changes came by reconciliation. Until the operator prunes the history, Go peers
-//! and earlier releases must be able to join through any peer. The pinset does not wait for this.
+//! must be able to join through any peer. The pinset does not wait for this.
 
 use super::EngineConfig;
 use crate::crdt::{BlockId, Floor, rows::MergedRow};

@@ -32,7 +32,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// How long announced heads wait for the status of the first partner, which may show that no block is needed.
 const FIRST_STATUS: Duration = Duration::from_secs(2);
 
-/// How often a partner that gives no status is asked again at once. It may be an earlier release.
+/// How often a partner that gives no status is asked again at once.
 const RETRIES: u32 = 3;
 
 /// A connected peer of this suite that this peer trusts.

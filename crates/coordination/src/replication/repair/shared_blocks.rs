@@ -39,7 +39,7 @@ impl RepairService {
         }
     }
 
-    /// Returns the answers of `peer`, each with the place of its pin. An older release has none.
+    /// Returns the answers of `peer`, each with the place of its pin. A Go peer has none.
     async fn measure_on(
         &self,
         peer: PeerId,
