@@ -275,7 +275,10 @@ impl Answer {
         };
         match json::from_slice::<Error>(&bytes) {
             Ok(error) if error.code != 0 => error.into(),
-            Ok(error) if !error.message.is_empty() => Error { code, ..error }.into(),
+            Ok(mut error) if !error.message.is_empty() => {
+                error.code = code;
+                error.into()
+            }
             _ => {
                 let text = String::from_utf8_lossy(&bytes).trim().to_owned();
                 let message = if text.is_empty() {

@@ -16,6 +16,8 @@
 //! # }
 //! ```
 
+#![allow(clippy::field_reassign_with_default, reason = "only the feature `exhaustive` allows literals")]
+
 mod add_form;
 mod builder;
 mod client;

@@ -28,6 +28,7 @@ use cluster_core::{
     },
     tables::Retired,
     tables::SecretRotation,
+    trust::Standing,
     trust::TrustSet,
 };
 use std::{sync::Arc, time::Duration};
@@ -130,7 +131,12 @@ impl MembershipApi for Membership {
             );
             peers.extend(self.sync_status.pinset.holders().await?);
             peers.retain(|peer| !roster.is_visitor(peer));
-            let describe = |peer| (peer, roster.last_ping(&peer).peername, self.trust.standing(&peer));
+            let standing = |peer: &PeerId| match roster.is_shut_out(peer) && !roster.state(peer).is_present()
+            {
+                true => Standing::Stranger,
+                false => self.trust.standing(peer),
+            };
+            let describe = |peer| (peer, roster.last_ping(&peer).peername, standing(&peer));
             Ok(TrustReport {
                 is_restricted: self.trust.is_restricted(),
                 peers: peers.into_iter().map(describe).collect(),

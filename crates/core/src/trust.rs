@@ -307,6 +307,11 @@ impl TrustSet {
         self.state.read().is_in_touch
     }
 
+    /// Returns whether `peer` is no stranger even while this peer is out of touch.
+    pub fn is_familiar(&self, peer: &PeerId) -> bool {
+        self.state.read().record.familiar.as_ref().is_none_or(|familiar| familiar.contains(peer))
+    }
+
     /// Makes `peer` no stranger, because the operator or a writer has named it.
     pub fn introduce(&self, peer: PeerId) {
         if let Some(familiar) = self.state.write().record.familiar.as_mut().filter(|all| !all.is_empty()) {

@@ -101,7 +101,7 @@ impl FjallStore {
         Self::open_as(folder, memory_budget, KeyForm::Short)
     }
 
-    /// Like [`FjallStore::open`], but never shortens keys. For a store that older releases must be able to read.
+    /// Like [`FjallStore::open`], but never shortens keys. The stored formats of a node have whole keys.
     ///
     /// # Errors
     /// As [`FjallStore::open`].

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerInvitation {
     /// The token for `cluster-follow init`.
     pub token: String,
@@ -32,7 +31,6 @@ impl std::fmt::Debug for FollowerInvitation {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Followers {
     /// Whether their copies are extra, as after `followers open`.
     pub open: bool,
@@ -51,7 +49,6 @@ pub struct Followers {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerInfo {
     /// Its ID.
     pub peer: PeerText,
@@ -75,7 +72,6 @@ pub struct FollowerInfo {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerShare {
     /// The number of its complete copies.
     pub pins: u64,
@@ -89,7 +85,6 @@ pub struct FollowerShare {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct FollowerHealth {
     /// The number of connected peers.
     pub connections: u64,

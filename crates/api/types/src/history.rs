@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct History {
     /// Number of stored blocks.
     pub blocks: u64,
@@ -34,7 +33,6 @@ pub struct History {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct HistoryPeer {
     /// Its ID.
     pub peer: PeerText,
@@ -49,7 +47,6 @@ pub struct HistoryPeer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Reconciling {
     /// The rows that have arrived, or were there already.
     pub done: u64,

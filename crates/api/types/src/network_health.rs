@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct NetworkHealth {
     /// The peers, running or not, sorted by name.
     pub peers: Vec<NetworkPeer>,
@@ -20,7 +19,6 @@ pub struct NetworkHealth {
 /// A peer, as the peer that answers sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct NetworkPeer {
     /// Its ID.
     pub peer: PeerText,
@@ -34,7 +32,6 @@ pub struct NetworkPeer {
 /// The path between two peers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct NetworkLink {
     /// One peer.
     pub from: PeerText,

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PinEdit {
     /// Display name.
     #[serde(deserialize_with = "given", skip_serializing_if = "Option::is_none")]

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Settings {
     /// One for each key.
     pub settings: Vec<Setting>,
@@ -20,7 +19,6 @@ pub struct Settings {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Setting {
     /// The key, as in the section `cluster` of the configuration.
     pub key: String,

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct ShardSummary {
     /// Whether the content is still being cut, so that there will be more.
     pub splitting: bool,
@@ -32,7 +31,6 @@ pub struct ShardSummary {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct Shard {
     /// The CID of its pin.
     pub cid: CidText,
@@ -50,7 +48,6 @@ pub struct Shard {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct RootCoverage {
     /// The root.
     pub cid: CidText,

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct TrustReport {
     /// Whether the secret no longer makes a peer trusted.
     pub restricted: bool,
@@ -24,7 +23,6 @@ pub struct TrustReport {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct PeerTrust {
     /// Its ID.
     pub peer: PeerText,
@@ -55,7 +53,6 @@ impl From<membership_api::TrustReport> for TrustReport {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct SecretStatus {
     /// A hash of the newest secret.
     pub fingerprint: String,
@@ -75,7 +72,6 @@ pub struct SecretStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct SecretRecipient {
     /// Its ID.
     pub peer: PeerText,
@@ -119,7 +115,6 @@ impl From<secret_api::SecretStatus> for SecretStatus {
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
-#[cfg_attr(not(feature = "exhaustive"), non_exhaustive)]
 pub struct ExportedSecret {
     /// 64 hexadecimal digits.
     pub secret: String,

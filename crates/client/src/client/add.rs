@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    #[allow(clippy::field_reassign_with_default, reason = "only the feature `exhaustive` allows a literal")]
+
     fn only_options_that_are_set_are_sent() {
         let query = |options: &AddOptions| {
             let pairs: Vec<_> =

@@ -46,7 +46,9 @@ impl Client {
     pub async fn add_peer(&self, peer: &PeerId, addresses: &[Multiaddr]) -> Result<Id, ClientError> {
         let addresses =
             (!addresses.is_empty()).then(|| addresses.iter().map(AddrText::from).collect::<Vec<_>>());
-        let body = PeerAddBody { peer_id: PeerText::from(peer), addresses };
+        let mut body = PeerAddBody::default();
+        body.peer_id = PeerText::from(peer);
+        body.addresses = addresses;
         self.object(Call::new(Method::POST, "/peers").json(&body)).await
     }
 

@@ -146,7 +146,8 @@ impl SecretService {
             return Ok(roster.members().into_iter().collect());
         }
         let followers = roster.known_followers().into_iter().filter(|peer| roster.is_trusted(peer));
-        Ok(self.invitations.writers().await?.into_iter().chain(followers).collect())
+        let trusted = self.invitations.writers().await?.into_iter().chain(followers);
+        Ok(trusted.filter(|peer| !roster.is_shut_out(peer)).collect())
     }
 
     async fn state_of(&self, peer: PeerId, secret: Fingerprint) -> RecipientState {

@@ -145,8 +145,8 @@ impl SyncStatus {
             true => roster.members().into_iter().collect(),
             false => {
                 let holders = self.pinset.holders().await.unwrap_or_default();
-                let known = self.network.known_peers().into_iter().map(|peer| peer.id);
-                known
+                roster
+                    .met()
                     .chain(holders)
                     .chain(roster.running())
                     .chain(self.state.heard_of.lock().clone())
@@ -213,8 +213,9 @@ impl SyncStatus {
         self.observe().await;
         let now = steady_now();
         let awaited = Some(self.state.touch.lock()).filter(|touch| !touch.may_vouch(now))?.awaited(now);
-        // The peer that asks would wait for a visitor for good.
-        Some(awaited.iter().filter(|peer| !self.roster.is_visitor(peer)).map(PeerId::to_string).collect())
+        // The peer that asks would wait for the others for good, and trust them.
+        let may_return = |peer: &&PeerId| !self.roster.is_visitor(peer) && !self.roster.is_shut_out(peer);
+        Some(awaited.iter().filter(may_return).map(PeerId::to_string).collect())
     }
 
     /// Gets the changes of all writers that answer.

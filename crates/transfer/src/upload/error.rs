@@ -19,8 +19,8 @@ pub enum UploadError {
     /// A version has no files. An empty folder is not published, since it is probably a build that has failed.
     #[error("there are no files, and an empty folder is not published")]
     NoFiles,
-    /// Several sources have no common root.
-    #[error("several sources need the option wrap, and a version has exactly one")]
+    /// There is no source, or several have no common root.
+    #[error("give exactly one source, or add several with the option wrap")]
     NotOneRoot,
     /// The peer runs Go IPFS Cluster, which would store the content whole, or in an unfinished form.
     #[error("this peer cannot shard content: upgrade it to ipfs-cluster-rs 0.6.0 or later")]
@@ -67,6 +67,8 @@ pub enum Unfit {
     Unreadable(io::Error),
     /// It is a folder, and the selection is not recursive.
     Folder,
+    /// It is a folder whose name in the upload is empty, as that of `/` is. Its entries would have no common root.
+    UnnamedFolder,
     /// It is a socket.
     Socket,
     /// It is a named pipe. Only a [`Source::Stream`](crate::Source::Stream) reads one.
@@ -82,6 +84,7 @@ impl fmt::Display for UnfitEntry {
             Unfit::Unreadable(error) => write!(f, "{path}: {error}"),
             // Scripts match on this text of Go IPFS Cluster.
             Unfit::Folder => write!(f, "{path} is a directory, but Recursive option is not set"),
+            Unfit::UnnamedFolder => write!(f, "{path} is a folder without a name"),
             Unfit::Socket => write!(f, "{path} is a socket"),
             Unfit::Pipe => write!(f, "{path} is a named pipe"),
             Unfit::Device => write!(f, "{path} is a device"),

@@ -61,7 +61,7 @@ pub struct UploadProgress {
     pub total: Option<u64>,
     /// Whether this attempt leaves out what the cluster has.
     pub is_incremental: bool,
-    /// What this attempt has sent or left out.
+    /// What this attempt has sent or left out. An incremental one counts whole blocks, so this ends a little above `total`.
     pub handled: u64,
     /// What all attempts have sent.
     pub sent: u64,

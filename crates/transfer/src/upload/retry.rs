@@ -61,7 +61,7 @@ fn mark_of(error: &ClientError) -> Retry {
         ClientError::Transport { .. } if error.tls_problem().is_some() => Retry::Never,
         ClientError::Transport { .. } if error.contact_problem().is_some() => Retry::Later,
         ClientError::Transport { .. } => Retry::FewTimes,
-        ClientError::Answer { .. } | ClientError::Request(_) => Retry::Never,
+        _ => Retry::Never,
     }
 }
 

@@ -39,6 +39,13 @@ pub(super) fn survey(
             total = total.zip(size_of_stream(source)).map(|(total, size)| total + size);
             continue;
         };
+        if name.is_empty()
+            && selection.is_recursive
+            && path.symlink_metadata().is_ok_and(|found| found.is_dir())
+        {
+            unfit.add(UnfitEntry { path: path.clone(), cause: Unfit::UnnamedFolder });
+            continue;
+        }
         if let Ok(target) = path.read_link() {
             notices.push(UploadEvent::LinkNotFollowed { path: path.clone(), target });
         }

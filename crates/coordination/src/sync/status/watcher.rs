@@ -79,13 +79,18 @@ impl SyncStatus {
             return;
         }
         let rotation = self.roster.rows().get::<SecretRotation>(&());
-        let admits_old_secret =
-            self.keyring.as_ref().zip(rotation).is_some_and(|(keyring, newest)| keyring.lags_behind(&newest));
-        let is_in_touch = self.state.touch.lock().is_sure(steady_now()) && !admits_old_secret;
+        let uses_old_secret = self
+            .keyring
+            .as_ref()
+            .zip(rotation)
+            .is_some_and(|(keyring, newest)| keyring.lags_behind(&newest) || keyring.missing().is_some());
+        let is_in_touch = self.state.touch.lock().is_sure(steady_now()) && !uses_old_secret;
         self.tables
             .trust
             .note_met(writers.iter().filter(|(_, is_present)| **is_present).map(|(writer, _)| *writer));
-        self.tables.trust.note_contact(is_in_touch, writers.keys().copied());
+        let familiar =
+            Vec::from_iter(writers.keys().copied().filter(|writer| !self.roster.is_shut_out(writer)));
+        self.tables.trust.note_contact(is_in_touch, familiar);
     }
 
     async fn look(&self, arrival: &mut Arrival) {

@@ -126,7 +126,8 @@ impl Tables {
     /// Notes which trusted peers only follow, and signs what this peer has written under an earlier release.
     pub(super) async fn write_what_is_due(&self) {
         let due = |known: &Rows| {
-            let trusted = self.others().filter(|peer| self.roster.is_trusted(peer));
+            let trusted =
+                self.others().filter(|peer| self.roster.is_trusted(peer) && !self.roster.is_shut_out(peer));
             let roles =
                 trusted.filter_map(|peer| Some((peer, self.roster.last_ping(&peer).report?.follower)));
             let changed = roles.filter(|(peer, follows)| known.has::<Follows>(peer) != *follows);

@@ -157,6 +157,12 @@ fn a_peer_that_has_missed_a_rotation_trusts_no_new_holder_of_the_old_secret() {
     script(&thief, &format!("ctl pin rm --no-status {cid} || true")).ok();
 
     rotating.peer.start().unwrap();
+    let installed = format!("ctl secret status | grep {}.*INSTALLED", behind.peer.id());
+    until_ok(rotating, &installed);
+    add_reaches(rotating, behind);
+    // Its address and its ping are still known. They neither hold up the next rotation for good, nor earn it that secret.
+    assert!(!script(behind, "ctl secret rotate --force").ok().contains(thief.peer.id()));
+    until_ok(behind, "ctl secret rotate");
     until_ok(rotating, "ctl secret retire");
     add_reaches(behind, rotating);
     for member in [&*rotating, &*behind] {
@@ -344,4 +350,23 @@ fn opening_asks_first_at_a_terminal() {
     answer("n").fails_with("This publishes a new cluster secret");
     assert_eq!(json(&host, "/trust")["restricted"], false);
     assert!(answer("y").ok().contains("cluster-follow"));
+}
+
+#[test]
+fn a_writer_that_has_joined_since_a_rotation_gets_the_next_secret_although_it_is_off() {
+    let mut cluster = Cluster::start("crdt", &[Node], &WATCHFUL).unwrap();
+    let mut late = cluster.make(Node, &WATCHFUL).unwrap();
+    let founder = &mut cluster.members[0];
+    let secret =
+        script(founder, "(ctl secret rotate; ctl secret retire; ctl secret export new) >&2; cat new").ok();
+    late.peer.set_variable("CLUSTER_SECRET", &secret);
+    late.peer.join(&[founder.peer.swarm_address()]);
+    late.peer.start().unwrap();
+    until_ok(founder, &format!("grep -q {} peer/trust.json", late.peer.id()));
+    late.peer.stop().unwrap();
+    founder.peer.stop().and_then(|()| founder.peer.start()).unwrap();
+
+    assert!(script(founder, "ctl secret rotate --force").ok().contains(late.peer.id()));
+    late.peer.start().unwrap();
+    until_ok(founder, "ctl secret retire");
 }

@@ -139,9 +139,10 @@ fn the_client_sends_again_what_only_a_dead_holder_had() {
 fn the_example_for_rust_programs_resumes_after_it_was_killed() {
     let site = Site::with_film(&[Node]);
     let mut example = std::process::Command::new(env!("CARGO_BIN_EXE_round-trip"));
-    example.current_dir(site.peer().path("")).args([&site.proxy.address.to_string(), "tree", "copy"]);
+    let host = format!("/ip4/127.0.0.1/tcp/{}", site.proxy.address.port());
+    example.current_dir(site.peer().path("")).args([&host, "tree", "copy"]);
     let held = site.proxy.hold_upload_after(BREAK_AT);
-    let running = KillOnDrop(example.stderr(std::process::Stdio::null()).spawn().unwrap());
+    let running = KillOnDrop(example.spawn().unwrap());
     let connection = held.recv_timeout(LIMIT).unwrap();
     drop(running);
     drop(connection);
