@@ -202,15 +202,9 @@ fn show_election(peers: &mut [Peer<'_>]) -> Result<()> {
 
 fn build() -> Result<PathBuf> {
     println!("» building the three programs; the first time, this takes some minutes");
-    let mut build =
-        cargo::cargo(&["build", "--bin=cluster-service", "--bin=cluster-ctl", "--bin=cluster-follow"]);
-    // A first build is quickest so. These settings leave the libraries as they are, so the tests still reuse those.
-    build.args(
-        ["incremental=false", "codegen-units=4", "debug-assertions=false"]
-            .map(|setting| format!("--config=profile.dev.{setting}")),
-    );
-    crate::process::run(build.args(cargo::LIKE_TESTS))?;
-    Ok(cargo::target()?.join("debug"))
+    let packages = ["--package=cluster-service", "--package=cluster-ctl", "--package=cluster-follow"];
+    crate::process::run(cargo::cargo(&["build", "--locked", "--profile=quickstart"]).args(packages))?;
+    Ok(cargo::target()?.join("quickstart"))
 }
 
 fn until_pinned(peer: &Peer<'_>, cid: &str) -> Result<()> {
