@@ -109,7 +109,7 @@ jobs:
             tests: --workspace
           - os: windows-2025
             programs: -p cluster-ctl
-            tests: -p cluster-ctl --bins
+            tests: -p cluster-ctl -p cluster-transfer --bins --lib
     runs-on: ${{ matrix.os }}
     timeout-minutes: 120
     env:

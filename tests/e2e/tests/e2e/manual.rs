@@ -8,8 +8,8 @@ use std::{
     process::Command,
 };
 
-/// `migrating` in the tier interop runs this guide, because it needs Go's programs.
-const RUN_ELSEWHERE: &str = "docs/guides/migrating-from-go.md";
+/// `migrating` in the tier interop runs the first, because it needs Go's programs. `resuming` runs the example of the second.
+const RUN_ELSEWHERE: [&str; 2] = ["docs/guides/migrating-from-go.md", "docs/guides/rust-programs.md"];
 
 macro_rules! pages {
     ($($test:ident: $page:literal,)*) => {
@@ -64,9 +64,18 @@ fn every_guide_is_run() {
     let names = fs::read_dir(source("docs/guides")).unwrap().map(|entry| entry.unwrap().file_name());
     let guides =
         names.map(|name| format!("docs/guides/{}", name.display())).filter(|page| page.ends_with(".md"));
-    let missing =
-        BTreeSet::from_iter(guides.filter(|page| !PAGES.contains(&&**page) && page != RUN_ELSEWHERE));
+    let missing = BTreeSet::from_iter(
+        guides.filter(|page| !PAGES.contains(&&**page) && !RUN_ELSEWHERE.contains(&&**page)),
+    );
     assert!(missing.is_empty(), "add {missing:?} to {}", file!());
+}
+
+#[test]
+fn the_guide_for_rust_programs_shows_the_example_as_it_is() {
+    let guide = fs::read_to_string(source("docs/guides/rust-programs.md")).unwrap();
+    let example = fs::read_to_string(source("crates/transfer/examples/round_trip.rs")).unwrap();
+    let (_comment, code) = example.split_once("\n\n").unwrap();
+    assert!(guide.contains(code));
 }
 
 /// Commands with systemd cannot run in a test, so at least their units must exist.
