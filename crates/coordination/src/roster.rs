@@ -12,6 +12,7 @@ pub(crate) mod peer_states;
 pub(crate) mod ping_value;
 mod releases;
 pub(crate) mod routes;
+mod shut_out;
 pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
 pub(crate) mod upload_query;
@@ -25,9 +26,8 @@ use cluster_core::{
     cluster_settings::ClusterSettings,
     peer_state::{PeerState, Ping},
     ports::{Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError},
-    tables::{Collaborative, Drains, Follows, Retired, Rows, SecretRotation, Tenants, Tokens},
+    tables::{Collaborative, Drains, Follows, Retired, Rows, Tenants, Tokens},
     tenant::Tenant,
-    trust::Standing,
     trust::TrustSet,
 };
 use cluster_fetch::ContentHosts;
@@ -395,33 +395,9 @@ impl Roster {
     /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
     pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
         let rows = self.rows();
-        let all =
-            self.met().chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
-        all.filter(|peer| self.is_writer(peer)).collect()
-    }
-
-    /// Lists the peers in the address book, without those that a rotation has shut out.
-    pub(crate) fn met(&self) -> impl Iterator<Item = PeerId> {
-        self.network.known_peers().into_iter().map(|peer| peer.id).filter(|peer| !self.is_shut_out(peer))
-    }
-
-    /// Returns whether `peer` would be trusted for the secret, but has never shown the one of the last rotation.
-    ///
-    /// That is a machine with the old secret that has met a peer which had missed the rotation. It can no longer connect, but
-    /// its address, its ping and its allocations stay, and must not earn it the next secret.
-    pub(crate) fn is_shut_out(&self, peer: &PeerId) -> bool {
-        let rows = self.rows();
-        let is_left_out = rows.get::<SecretRotation>(&()).is_some_and(|rotation| !rotation.includes(peer));
-        // A writer becomes familiar, and a follower gets its row, only once it has connected with the current secret.
-        let has_shown_secret = || {
-            self.trust.is_familiar(peer)
-                || rows.has::<Follows>(peer)
-                || self.network.uses_current_secret(peer)
-        };
-        is_left_out
-            && !self.is_raft
-            && self.trust.standing(peer) == Standing::HasSecret
-            && !has_shown_secret()
+        let met = self.network.known_peers().into_iter().map(|peer| peer.id);
+        let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
+        all.filter(|peer| self.is_writer(peer) && !self.is_shut_out(peer)).collect()
     }
 
     /// Returns whether `peer` is only connected for a moment, as `doctor` and `init --join` are. Such a visitor sends no ping.

@@ -146,7 +146,8 @@ impl SecretService {
             return Ok(roster.members().into_iter().collect());
         }
         let followers = roster.known_followers().into_iter().filter(|peer| roster.is_trusted(peer));
-        let trusted = self.invitations.writers().await?.into_iter().chain(followers);
+        let witnessed = roster.witnessed().into_iter().filter(|peer| roster.is_trusted(peer));
+        let trusted = self.invitations.writers().await?.into_iter().chain(followers).chain(witnessed);
         Ok(trusted.filter(|peer| !roster.is_shut_out(peer)).collect())
     }
 

@@ -145,15 +145,13 @@ impl SyncStatus {
             true => roster.members().into_iter().collect(),
             false => {
                 let holders = self.pinset.holders().await.unwrap_or_default();
-                roster
-                    .met()
-                    .chain(holders)
-                    .chain(roster.running())
-                    .chain(self.state.heard_of.lock().clone())
-                    .collect()
+                let met = self.network.known_peers().into_iter().map(|peer| peer.id);
+                met.chain(holders).chain(roster.running()).chain(self.state.heard_of.lock().clone()).collect()
             }
         };
-        let writers = candidates.into_iter().filter(|peer| *peer != roster.local && roster.is_writer(peer));
+        let writers = candidates
+            .into_iter()
+            .filter(|peer| *peer != roster.local && roster.is_writer(peer) && !roster.is_shut_out(peer));
         writers.map(|peer| (peer, roster.state(&peer).is_present())).collect()
     }
 

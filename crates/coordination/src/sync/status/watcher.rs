@@ -88,9 +88,7 @@ impl SyncStatus {
         self.tables
             .trust
             .note_met(writers.iter().filter(|(_, is_present)| **is_present).map(|(writer, _)| *writer));
-        let familiar =
-            Vec::from_iter(writers.keys().copied().filter(|writer| !self.roster.is_shut_out(writer)));
-        self.tables.trust.note_contact(is_in_touch, familiar);
+        self.tables.trust.note_contact(is_in_touch, writers.keys().copied());
     }
 
     async fn look(&self, arrival: &mut Arrival) {

@@ -123,14 +123,16 @@ impl Tables {
         Ok(())
     }
 
-    /// Notes which trusted peers only follow, and signs what this peer has written under an earlier release.
+    /// Notes which trusted peers only follow or have joined since a rotation, and signs what this peer has written under an earlier release.
     pub(super) async fn write_what_is_due(&self) {
         let due = |known: &Rows| {
             let trusted =
                 self.others().filter(|peer| self.roster.is_trusted(peer) && !self.roster.is_shut_out(peer));
             let roles =
                 trusted.filter_map(|peer| Some((peer, self.roster.last_ping(&peer).report?.follower)));
-            let changed = roles.filter(|(peer, follows)| known.has::<Follows>(peer) != *follows);
+            let changed = roles.filter(|(peer, follows)| {
+                known.has::<Follows>(peer) != *follows || self.roster.needs_witness(peer)
+            });
             let signed = known.versions::<Trusted>().filter_map(|(peer, voucher, author)| {
                 (author == self.roster.local && voucher?.is_bare()).then_some(())?;
                 let voucher = Voucher::new(&peer, &self.key);
