@@ -16,7 +16,7 @@ use cluster_client::{
     Client, Host, IpfsPath, NameSettings,
     api_types::{self, Name},
 };
-use cluster_transfer::{Hidden, Source, UploadError};
+use cluster_transfer::{Hidden, Source, UploadError, UploadEvent};
 use std::{
     io::{self, IsTerminal},
     net::{IpAddr, SocketAddr},
@@ -50,10 +50,7 @@ pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<
             session.output.progress().set_message(WAITING);
             (names.publish(name, &path, &settings).await?, find_gateway(session.client.clone()))
         }
-        None => {
-            let gateway = find_gateway(session.client.clone());
-            (upload(session, &args.which, settings, &args.path, args.transfer).await?, gateway)
-        }
+        None => upload(session, &args.which, settings, &args.path, args.transfer).await?,
     };
     report(session, &published, gateway).await
 }
@@ -83,7 +80,7 @@ async fn upload(
     settings: NameSettings,
     path: &Path,
     flags: TransferArgs,
-) -> Result<Name, Failure> {
+) -> Result<(Name, JoinHandle<Option<String>>), Failure> {
     // The result of a build is often a link, and nobody means to publish only that.
     let real = if path.is_symlink() { path.canonicalize() } else { Ok(path.to_owned()) };
     let real = real.map_err(|error| Failure::client(READING, format!("{}: {error}", path.display())))?;
@@ -91,7 +88,12 @@ async fn upload(
     upload.selection.hidden = Hidden::WellKnown;
 
     let mut transfer = upload.publish(&session.client, which.tenant.as_deref(), &which.name, settings);
+    let mut gateway = None;
     while let Some(event) = transfer.next_event().await {
+        // Not before the files are checked: a mistake is refused without any request.
+        if matches!(event, UploadEvent::AttemptBegan(_)) {
+            gateway.get_or_insert_with(|| find_gateway(session.client.clone()));
+        }
         upload::show(&event, Hidden::WellKnown, &mut session.output);
     }
     let uploaded = transfer.await.map_err(|error| match error {
@@ -104,7 +106,7 @@ async fn upload(
     let progress = &uploaded.progress;
     let for_scripts = || format!("sent {} of {} bytes", progress.sent, progress.handled);
     session.output.note(&if io::stderr().is_terminal() { upload_summary(progress) } else { for_scripts() });
-    Ok(uploaded.answer)
+    Ok((uploaded.answer, gateway.unwrap_or_else(|| find_gateway(session.client.clone()))))
 }
 
 /// Asks in the background, since a distant peer takes some round trips. A failure says nothing about the publication.
