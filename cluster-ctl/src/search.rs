@@ -91,6 +91,14 @@ enum OrderArg {
     Oldest,
 }
 
+/// Refuses these flags beside CIDs, where they would have no effect.
+pub(crate) fn beside_cids() -> Failure {
+    Failure::client(
+        "reading flags",
+        "CIDs cannot be combined with --name, --name-prefix, --name-contains, --metadata or --order",
+    )
+}
+
 /// Builds a `Search` from the flags. Returns `None` if none is set, so that the caller sends the same request as the Go
 /// client.
 pub(crate) fn parse(args: &SearchArgs, filter: &str) -> Result<Option<Search>, Failure> {

@@ -173,6 +173,9 @@ pub(super) async fn pin(session: &mut Session, command: PinCommand) -> Result<()
         PinCommand::Ls { removed: true, cid, since, search, tenant, .. } => {
             restore::list(session, tenant.as_deref(), cid.as_deref(), since.as_deref(), &search).await
         }
+        PinCommand::Ls { cid: Some(_), search, .. } if search::parse(&search, "")?.is_some() => {
+            Err(search::beside_cids())
+        }
         PinCommand::Ls { cid: Some(cid), shards: true, .. } => {
             let shards = session.client.shards(&parse_cid(&cid)?).await?;
             session.print_all(shards).await

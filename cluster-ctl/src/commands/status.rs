@@ -71,10 +71,7 @@ pub(super) async fn status(session: &mut Session, args: StatusArgs) -> Result<()
     let scope = scope(local);
     let search = search::parse(&search, &filter)?;
     if search.is_some() && !cids.is_empty() {
-        return Err(Failure::client(
-            "reading flags",
-            "CIDs cannot be combined with --name, --name-prefix, --name-contains, --metadata or --order",
-        ));
+        return Err(search::beside_cids());
     }
     let cids = cids.iter().map(|text| parse_cid(text)).collect::<Result<Vec<Cid>, Failure>>()?;
     let statuses = match cids.as_slice() {

@@ -43,6 +43,7 @@ pub use replication::ipfs_peering::IpfsPeering;
 pub use replication::lost_pins::LostPinDetector;
 pub use replication::repair::{HealthWatch, RepairService};
 pub use replication::scrubber::Scrubber;
+pub use roster::Exclusion;
 pub use roster::NOT_ACCEPTED;
 pub use roster::duplicate_id::DuplicateIdDetector;
 pub use roster::informers::{

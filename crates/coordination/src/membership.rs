@@ -131,9 +131,8 @@ impl MembershipApi for Membership {
             );
             peers.extend(self.sync_status.pinset.holders().await?);
             peers.retain(|peer| !roster.is_visitor(peer));
-            let standing = |peer: &PeerId| match roster.is_shut_out(peer) && !roster.state(peer).is_present()
-            {
-                true => Standing::Stranger,
+            let standing = |peer: &PeerId| match roster.is_shut_out(peer) {
+                true => Standing::ShutOut,
                 false => self.trust.standing(peer),
             };
             let describe = |peer| (peer, roster.last_ping(&peer).peername, standing(&peer));

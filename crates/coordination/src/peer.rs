@@ -326,6 +326,7 @@ impl Peer {
             roster: roster.clone(),
             tables: tables.clone(),
             network: deps.network.clone(),
+            own_passes: Default::default(),
         });
         let secrets = Arc::new(SecretService {
             roster: roster.clone(),

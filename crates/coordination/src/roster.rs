@@ -3,6 +3,7 @@
 
 mod clocks;
 pub(crate) mod duplicate_id;
+mod exclusion;
 pub(crate) mod informers;
 pub(crate) mod inventory_query;
 pub(crate) mod ipfs_watch;
@@ -16,6 +17,8 @@ mod shut_out;
 pub(crate) mod storage_budget;
 pub(crate) mod topic_rpc;
 pub(crate) mod upload_query;
+
+pub use exclusion::Exclusion;
 
 use crate::{MetricsBoard, PeerConfig, PeerDeps, PeerStates, PingValue, PlaceOn};
 use cluster_core::{
@@ -34,19 +37,13 @@ use cluster_fetch::ContentHosts;
 use parking_lot::Mutex;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    sync::{
-        Arc, Weak,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::{Arc, Weak, atomic::AtomicBool},
     time::Duration,
 };
 use tokio::{
     sync::{Notify, watch},
     time::Instant,
 };
-
-pub(crate) const REMOVED: &str =
-    "this peer was removed from its cluster with `peers rm --forget`; ask another peer";
 
 /// Why a peer of a restricted cluster refuses changes.
 pub const NOT_ACCEPTED: &str = "no other writer is known to trust this peer, so the cluster would ignore its changes. Join with the \
@@ -78,8 +75,8 @@ pub(crate) struct Roster {
     pub(crate) clocks: Mutex<ClockVerdict>,
     /// Whether all members of Raft have been heard to run this release, also before this peer's start. Always so without Raft.
     pub(crate) were_members_current: AtomicBool,
-    /// See [`SyncStatus::note_removal`](crate::SyncStatus::note_removal).
-    pub(crate) was_told_removed: AtomicBool,
+    /// See [`SyncStatus::note_exclusion`](crate::SyncStatus::note_exclusion).
+    pub(crate) told_exclusion: Mutex<Option<Exclusion>>,
     /// The running members that have refused the last call of [`TrustWatch`](crate::TrustWatch).
     pub(crate) distrusting: Mutex<BTreeSet<PeerId>>,
     /// For each writer that was last reached through a relay, that relay.
@@ -123,7 +120,7 @@ impl Roster {
             removals: Removals::default(),
             clocks: Mutex::default(),
             were_members_current: AtomicBool::new(deps.members.is_none()),
-            was_told_removed: AtomicBool::new(false),
+            told_exclusion: Mutex::default(),
             distrusting: Mutex::default(),
             last_relays: Mutex::default(),
             rows_changed: Notify::new(),
@@ -320,10 +317,10 @@ impl Roster {
         if self.is_follower {
             return Err(ApiError::FollowerMode);
         }
-        let cause = match self.is_retired() {
-            true => REMOVED,
-            false if self.is_raft || self.trust.is_accepted() == Some(true) => return Ok(()),
-            false => NOT_ACCEPTED,
+        let cause = match self.exclusion() {
+            Some(exclusion) => exclusion.text(),
+            None if self.is_raft || self.trust.is_accepted() == Some(true) => return Ok(()),
+            None => NOT_ACCEPTED,
         };
         Err(ApiError::Impossible { what: "make the change", cause: cause.to_owned() })
     }
@@ -336,16 +333,6 @@ impl Roster {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         self.check_may_write()
-    }
-
-    pub(crate) fn is_retired(&self) -> bool {
-        self.was_told_removed.load(Relaxed)
-            || (self.is_departing() && self.rows().has::<Retired>(&self.local))
-    }
-
-    /// Fails if this peer was removed. It would take all others for down.
-    pub(crate) fn check_not_removed(&self, what: &'static str) -> Result<(), ApiError> {
-        if self.is_retired() { Err(ApiError::Impossible { what, cause: REMOVED.to_owned() }) } else { Ok(()) }
     }
 
     /// Returns whether `peer` was ever connected or heard, as far as this peer remembers.

@@ -82,12 +82,14 @@ struct State {
 }
 
 impl State {
+    fn may_have_missed_rotation(&self) -> bool {
+        let knows_writers = self.record.familiar.as_ref().is_some_and(|familiar| !familiar.is_empty());
+        knows_writers && !self.is_in_touch && !self.is_finding_its_cluster
+    }
+
     fn is_stranger(&self, peer: &PeerId) -> bool {
-        let familiar = self.record.familiar.as_ref().filter(|familiar| !familiar.is_empty());
-        !self.is_in_touch
-            && !self.is_finding_its_cluster
-            && !self.vouched.contains_key(peer)
-            && familiar.is_some_and(|all| !all.contains(peer))
+        let is_familiar = self.record.familiar.iter().any(|familiar| familiar.contains(peer));
+        self.may_have_missed_rotation() && !is_familiar && !self.vouched.contains_key(peer)
     }
 }
 
@@ -305,6 +307,11 @@ impl TrustSet {
     /// Returns what was [noted](TrustSet::note_contact) last.
     pub fn is_in_touch(&self) -> bool {
         self.state.read().is_in_touch
+    }
+
+    /// Returns whether another writer may have rotated the secret without this peer's knowledge.
+    pub fn may_have_missed_rotation(&self) -> bool {
+        self.state.read().may_have_missed_rotation()
     }
 
     /// Returns whether `peer` is no stranger even while this peer is out of touch.

@@ -30,7 +30,7 @@ pub struct PeerTrust {
     pub peername: String,
     /// Whether it may change the pinset.
     pub trusted: bool,
-    /// `itself`, `configured`, `invited`, `known-at-opening`, `has-secret`, `removed` or `unlisted`.
+    /// `itself`, `configured`, `invited`, `known-at-opening`, `has-secret`, `stranger`, `shut-out`, `removed` or `unlisted`.
     pub reason: String,
     /// The same as a sentence.
     pub detail: String,

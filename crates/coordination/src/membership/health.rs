@@ -4,7 +4,7 @@ use crate::{
     Informers, IpfsWatch, MetricsBoard, SyncStatus,
     pinset_reader::PinsetReader,
     roster::{
-        REMOVED, Roster, call_failed,
+        Roster, call_failed,
         peer_query::{PeerQuery, is_unknown},
     },
 };
@@ -89,6 +89,8 @@ impl Health {
         let silent = async move {
             let mut peers = BTreeSet::from_iter(sync_status.writers().await.into_keys());
             peers.extend(pinset.holders().await?);
+            // These count as no writers, but their vouchers stay until the operator removes them.
+            peers.extend(roster.rows().trusted().filter(|peer| roster.is_shut_out(peer)));
             peers.retain(|peer| !members.contains(peer) && roster.is_admitted(peer));
             Ok::<_, ApiError>(
                 stream::iter(peers).map(|peer| Ok(without_answer(peer, "the peer is silent".to_owned()))),
@@ -175,7 +177,7 @@ impl PeerApi for Health {
     fn why_not_ready(&self) -> Option<String> {
         use RaftState::{Failed, Removed, Stopped, Waiting};
         match self.consensus.raft_health() {
-            _ if self.roster.is_retired() => Some(REMOVED.to_owned()),
+            _ if let Some(exclusion) = self.roster.exclusion() => Some(exclusion.text().to_owned()),
             Some(RaftHealth { state: state @ (Failed | Removed | Stopped | Waiting), .. }) => {
                 Some(format!("the state of Raft on this peer is \"{}\"", state.name()))
             }

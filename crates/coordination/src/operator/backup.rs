@@ -22,7 +22,7 @@ use cluster_core::{
 use cluster_runtime::now;
 use futures_util::TryStreamExt;
 use parking_lot::Mutex;
-use std::{io, sync::Arc};
+use std::{collections::BTreeSet, io, sync::Arc};
 use tokio::sync::Notify;
 
 /// Rows that are read at a time. A pin can have 512 KiB.
@@ -58,8 +58,10 @@ impl BackupApi for BackupService {
             let (lacks, lacks_of_kubo) = Box::pin(self.catch_up_for_backup()).await?;
             let local = self.roster.local;
             let others = Vec::from_iter(self.sync_status.writers().await.into_keys());
+            let mut key_holders = Box::pin(self.sync_status.writers_missed_by_others()).await;
+            key_holders.extend(&others);
             let (own, cluster_keys) =
-                keys.cluster_secret.then(|| self.cluster_keys(&others)).transpose()?.unzip();
+                keys.cluster_secret.then(|| self.cluster_keys(&key_holders)).transpose()?.unzip();
             recipients.extend(own.into_iter().flatten());
             let snapshot = self.pinset.read(move |store| {
                 let taken = now();
@@ -114,7 +116,7 @@ impl BackupApi for BackupService {
 
 impl BackupService {
     /// Returns the cluster's own keys: the identities of the writers, and the secret unless followers may have it.
-    fn cluster_keys(&self, others: &[PeerId]) -> Result<(Vec<Recipient>, ClusterKeys), ApiError> {
+    fn cluster_keys(&self, others: &BTreeSet<PeerId>) -> Result<(Vec<Recipient>, ClusterKeys), ApiError> {
         let roster = &self.roster;
         let own = Identity::of_peer(&self.tables.key).map_err(impossible)?.recipient();
         let others = others.iter().filter(|peer| !roster.is_visitor(peer));

@@ -6,15 +6,20 @@ use cluster_core::{
     invitation::Invitation,
     keyring::Keyring,
     ports::{Network, cluster_api::ApiError, membership_api::Invited},
-    tables::{Invitations, Rows, Write},
+    tables::{Follows, Invitations, Rows, SecretRotation, Write},
 };
 use cluster_runtime::now;
 use multiaddr::Protocol;
+use parking_lot::Mutex;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::time::{sleep, timeout};
 use zeroize::Zeroizing;
 
 /// How long the pass in an invitation makes newcomers trusted.
 const PASS_LIFETIME: Duration = Duration::from_hours(24);
+
+/// How long a newcomer waits for a peer that has just started to meet the others.
+const CONTACT_LIMIT: Duration = Duration::from_secs(5);
 
 /// More addresses make the word too long to handle.
 const MAX_ADDRESSES: usize = 8;
@@ -26,6 +31,8 @@ pub(crate) struct InvitationService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) network: Arc<dyn Network>,
+    /// The keys of the passes that this process has made.
+    pub(crate) own_passes: Mutex<BTreeSet<String>>,
 }
 
 impl InvitationService {
@@ -77,6 +84,7 @@ impl InvitationService {
                 Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
             };
             self.tables.write(with_ended).await?;
+            self.own_passes.lock().insert(key_of(&pass[..]));
         }
         let invitation = Invitation { secret: self.secret()?, peer: self.roster.local, addresses, pass };
         Ok(Invited { word: invitation.word(), notes })
@@ -103,7 +111,33 @@ impl InvitationService {
         };
         // Strangers may ask, so they get no further than this cheap check.
         check(&self.roster.rows())?;
-        self.tables.write(|known| check(known).map(|()| vec![self.tables.vouch(peer)])).await
+        self.check_not_cancelled(pass).await?;
+        let admit = |known: &Rows| {
+            check(known)?;
+            let mut writes = vec![self.tables.vouch(peer)];
+            // The newcomer has the current secret, and must get the next one even if it starts only after that.
+            if known.has::<SecretRotation>(&()) && !self.tables.trust.may_have_missed_rotation() {
+                writes.push(Write::set::<Follows>(&peer, false));
+            }
+            Ok(writes)
+        };
+        self.tables.write(admit).await
+    }
+
+    /// Fails if `pass` is from before this peer's start, and a rotation that it has missed may have cancelled it.
+    async fn check_not_cancelled(&self, pass: &[u8]) -> Result<(), ApiError> {
+        if self.own_passes.lock().contains(&key_of(pass)) {
+            return Ok(());
+        }
+        let in_touch = async {
+            while self.tables.trust.may_have_missed_rotation() {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        let cause = "the inviting peer has not met the other writers since its start, and a rotation of the secret may have \
+                     cancelled the invitation; ask that peer for a new one";
+        let refusal = |_| ApiError::Impossible { what: "use the invitation", cause: cause.to_owned() };
+        timeout(CONTACT_LIMIT, in_touch).await.map_err(refusal)
     }
 
     fn is_confirmed(&self, address: &Multiaddr) -> bool {

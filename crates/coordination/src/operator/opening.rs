@@ -52,7 +52,10 @@ impl Opening {
         let rows = self.roster.rows();
         let is_restricted = rows.get::<OnlyListedTrusted>(&()) == Some(Restriction::Confirmed);
         let is_private = self.invitations.keyring.iter().any(|keyring| !rows.publishes(&keyring.current()));
-        let writers = self.invitations.writers().await?;
+        if is_restricted && !is_private {
+            return Ok(Vec::new());
+        }
+        let writers = self.secrets.all_writers().await?;
         let mut notes = Vec::new();
         if is_private {
             notes.extend(self.check_go_peers(&writers, force)?);

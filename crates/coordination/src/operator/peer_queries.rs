@@ -73,8 +73,8 @@ impl QueryHandler {
                 let peers = BTreeSet::from_iter(writers.chain(self.roster.own_members()));
                 serde_json::to_vec(&Vec::from_iter(peers.iter().map(|peer| self.roster.route_to(peer))))
             }
-            PeerQuery::Farewell { process } => {
-                self.sync_status.on_farewell(from, process);
+            PeerQuery::Farewell { process, missed_writers } => {
+                self.sync_status.on_farewell(from, process, &missed_writers);
                 serde_json::to_vec(&())
             }
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),

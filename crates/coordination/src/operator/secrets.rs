@@ -139,6 +139,13 @@ impl SecretService {
         }
     }
 
+    /// Lists the writers that this peer or another one knows of, running or not.
+    pub(super) async fn all_writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {
+        let mut writers = self.invitations.writers().await?;
+        writers.extend(Box::pin(self.sync_status.writers_missed_by_others()).await);
+        Ok(writers)
+    }
+
     /// The writers, and the operator's own followers, which are trusted.
     async fn recipients(&self) -> Result<BTreeSet<PeerId>, ApiError> {
         let roster = &self.roster;
@@ -147,7 +154,7 @@ impl SecretService {
         }
         let followers = roster.known_followers().into_iter().filter(|peer| roster.is_trusted(peer));
         let witnessed = roster.witnessed().into_iter().filter(|peer| roster.is_trusted(peer));
-        let trusted = self.invitations.writers().await?.into_iter().chain(followers).chain(witnessed);
+        let trusted = self.all_writers().await?.into_iter().chain(followers).chain(witnessed);
         Ok(trusted.filter(|peer| !roster.is_shut_out(peer)).collect())
     }
 
@@ -242,6 +249,24 @@ impl SecretService {
             status = self.status().await?;
         }
         Ok(status)
+    }
+
+    /// Fails if a silent writer is no recipient of `rotation`. Until the old secret is retired, another rotation can include it.
+    async fn check_nobody_left_out(&self, what: &'static str, rotation: &Rotation) -> Result<(), ApiError> {
+        let roster = &self.roster;
+        let mut left_out = self.recipients().await?;
+        left_out.retain(|peer| {
+            *peer != roster.local && !rotation.includes(peer) && !roster.state(peer).is_present()
+        });
+        if left_out.is_empty() {
+            return Ok(());
+        }
+        let cause = format!(
+            "these silent peers were not known when the secret was rotated, and may be locked out: {}. Start one that has \
+             joined since then, include an older one with `secret rotate --force`, or add --force",
+            roster.names_of(&left_out)
+        );
+        Err(ApiError::Impossible { what, cause })
     }
 
     /// Replaces a private secret by one for followers. The peers that are known keep their place. Returns what is left to do.
@@ -348,6 +373,9 @@ impl SecretApi for SecretService {
                 return refuse(format!(
                     "these peers have not confirmed the new one, and would be locked out: {lacking}. See `secret status`, or add --force"
                 ));
+            }
+            if status.accepts_old && !force {
+                Box::pin(self.check_nobody_left_out(WHAT, &rotation)).await?;
             }
             self.change(move |keyring| keyring.follow(Rotation { is_retired: true, ..rotation })).await?;
             self.finish(WHAT).await?;

@@ -1,6 +1,6 @@
 //! Asks one peer about several pins.
 
-use crate::roster::{REMOVED, Roster};
+use crate::roster::Roster;
 use cluster_core::{
     PeerId, PinKey,
     ports::{cluster_api::LocalPinStatus, rpc::CallError},
@@ -65,8 +65,8 @@ impl PinCall {
     pub(crate) async fn ask_absent(self, roster: &Roster, peer: PeerId, keys: Vec<PinKey>) -> Vec<Answer> {
         let count = keys.len();
         let absent = |what: &str| CallError::Failed {
-            message: if roster.is_retired() {
-                REMOVED.to_owned()
+            message: if let Some(exclusion) = roster.exclusion() {
+                exclusion.text().to_owned()
             } else {
                 format!("the peer is down or has left the cluster: {what}")
             },

@@ -11,7 +11,7 @@ use crate::{
     Informers, SyncConfig, Tables,
     pinset_reader::PinsetReader,
     roster::{
-        REMOVED, Roster,
+        Exclusion, Roster,
         inventory_query::InventoryQuery,
         peer_query::{PeerQuery, is_unknown},
     },
@@ -127,10 +127,11 @@ impl SyncStatus {
         self.roster.settings_of(writer).await.is_some()
     }
 
-    /// Notes whether a writer has said that this peer is removed. That cannot come as a row, since nobody talks to such a peer.
-    pub fn note_removal(&self, is_removed: bool) {
-        if !self.roster.was_told_removed.swap(is_removed, Relaxed) && is_removed {
-            tracing::warn!(target: "cluster", "{REMOVED}");
+    /// Notes what a visit to a writer has shown. That cannot come as a row, since nobody talks to an excluded peer.
+    pub fn note_exclusion(&self, exclusion: Option<Exclusion>) {
+        let before = std::mem::replace(&mut *self.roster.told_exclusion.lock(), exclusion);
+        if let (None, Some(exclusion)) = (before, exclusion) {
+            tracing::warn!(target: "cluster", "{}", exclusion.text());
         }
     }
 
@@ -223,8 +224,8 @@ impl SyncStatus {
     pub(crate) async fn catch_up(&self, changes: Changes) -> Result<(), String> {
         let Some(history) = self.consensus.history() else { return self.ask_leader().await };
         self.tables.compare().await;
-        if self.roster.is_retired() {
-            return Err(REMOVED.to_owned());
+        if let Some(exclusion) = self.roster.exclusion() {
+            return Err(exclusion.text().to_owned());
         }
         self.until_in_touch(MOMENT).await;
         // A writer may have fallen silent since the job last looked.

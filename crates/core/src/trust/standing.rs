@@ -17,6 +17,8 @@ pub enum Standing {
     HasSecret,
     /// It has only the secret, and this peer has never seen it, and may have missed a rotation.
     Stranger,
+    /// It has only shown a secret that a rotation has replaced.
+    ShutOut,
     /// It was removed with `peers rm --forget`.
     Removed,
     /// Nothing makes it trusted.
@@ -26,7 +28,7 @@ pub enum Standing {
 impl Standing {
     /// Returns whether such a peer is trusted.
     pub fn is_trusted(self) -> bool {
-        !matches!(self, Self::Stranger | Self::Removed | Self::Unlisted)
+        !matches!(self, Self::Stranger | Self::ShutOut | Self::Removed | Self::Unlisted)
     }
 
     /// Returns its name in the API.
@@ -47,6 +49,11 @@ impl Standing {
                 "stranger",
                 "it is new to this peer, which may have missed a rotation of the secret. Start the writers that are off, remove \
                  them with `peers rm --forget`, or use `peers invite`",
+            ),
+            Self::ShutOut => (
+                "shut-out",
+                "the secret was rotated without it. If it is yours, run `state cleanup` on it, so that its changes since \
+                 then are not merged, and let it join with `peers invite`. Otherwise use `peers rm --forget`",
             ),
             Self::Removed => ("removed", "it was removed with `peers rm --forget`"),
             Self::Unlisted => ("unlisted", "it was not invited, and trusted_peers does not name it"),

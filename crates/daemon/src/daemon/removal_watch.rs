@@ -1,7 +1,7 @@
 //! Finds out whether this peer was removed while it was off. The others then refuse its identity, so it asks as a visitor.
 
 use crate::visiting::{VisitError, visit};
-use cluster_coordination::{Peer, PeerQuery, PeerSettings};
+use cluster_coordination::{Exclusion, Peer, PeerQuery, PeerSettings};
 use cluster_core::{Backoff, PeerId, keyring::Keyring, ports::Network};
 use std::{sync::Arc, time::Duration};
 use tokio::time::{sleep, timeout};
@@ -45,11 +45,11 @@ impl RemovalWatch {
                 self.visit_some(writers).await
             };
             match reception {
-                Some(Reception::Member) => self.peer.sync_status.note_removal(false),
-                Some(Reception::Removed) => self.peer.sync_status.note_removal(true),
+                Some(Reception::Member) => self.peer.sync_status.note_exclusion(None),
+                Some(Reception::Removed) => self.peer.sync_status.note_exclusion(Some(Exclusion::Removed)),
                 // A link that has just come back may not carry this peer's own connection yet, so once is no proof.
                 Some(Reception::TurnedAway) if last_reception == reception => {
-                    self.peer.sync_status.note_removal(true)
+                    self.peer.sync_status.note_exclusion(Some(Exclusion::TurnedAway))
                 }
                 Some(Reception::TurnedAway) | None => {}
             }

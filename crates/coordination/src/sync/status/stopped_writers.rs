@@ -19,10 +19,15 @@ const FAREWELL_LIMIT: Duration = Duration::from_secs(1);
 /// The farewells that still show that a writer is off, or has yet to meet this peer after its start.
 #[derive(Default)]
 pub(super) struct Farewells {
-    /// For each writer, the process that has said it.
-    processes: BTreeMap<PeerId, u64>,
+    by_writer: BTreeMap<PeerId, Farewell>,
     /// The writers that were present at the last look.
     present: BTreeSet<PeerId>,
+}
+
+struct Farewell {
+    process: u64,
+    /// Nobody can ask the stopped writer for these, and it may have been the only one that knew them.
+    missed_writers: Vec<PeerId>,
 }
 
 /// The writers, by whether they could go on trusting a secret whose rotation they miss.
@@ -41,7 +46,8 @@ impl SyncStatus {
             return;
         }
         let Some(report) = self.informers.own_report() else { return };
-        let farewell = PeerQuery::Farewell { process: report.process };
+        let missed_writers = self.missed_writers().iter().map(ToString::to_string).collect();
+        let farewell = PeerQuery::Farewell { process: report.process, missed_writers };
         let mut writers = roster.present();
         writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && !roster.is_foreign(peer));
         // A writer that misses this asks for `--force` if it is to rotate the secret.
@@ -49,9 +55,10 @@ impl SyncStatus {
         _ = timeout(FAREWELL_LIMIT, join_all(Vec::from_iter(writers.into_iter().map(tell)))).await;
     }
 
-    pub(crate) fn on_farewell(&self, writer: PeerId, process: u64) {
+    pub(crate) fn on_farewell(&self, writer: PeerId, process: u64, missed_writers: &[String]) {
         if self.roster.is_writer(&writer) {
-            self.state.farewells.lock().processes.insert(writer, process);
+            let farewell = Farewell { process, missed_writers: parse_ids(missed_writers) };
+            self.state.farewells.lock().by_writer.insert(writer, farewell);
         }
     }
 
@@ -64,21 +71,23 @@ impl SyncStatus {
         let farewells = &mut *self.state.farewells.lock();
 
         // A ping from another process shows that the writer has started again.
-        farewells.processes.retain(|writer, process| heard.get(writer).is_none_or(|last| last == process));
+        farewells
+            .by_writer
+            .retain(|writer, farewell| heard.get(writer).is_none_or(|last| *last == farewell.process));
 
         // Behind a broken link, a stopped writer can start again and get in touch through the one that has just gone silent.
         let has_gone_silent = |writer: &PeerId| {
-            writers.get(writer) == Some(&false) && !farewells.processes.contains_key(writer)
+            writers.get(writer) == Some(&false) && !farewells.by_writer.contains_key(writer)
         };
         if farewells.present.iter().any(has_gone_silent) {
-            farewells.processes.clear();
+            farewells.by_writer.clear();
         }
         farewells.present = heard.into_keys().filter(|writer| writers.get(writer) == Some(&true)).collect();
     }
 
     /// Lists the writers whose farewell still counts.
     pub(crate) fn stopped_writers(&self) -> Vec<PeerId> {
-        self.state.farewells.lock().processes.keys().copied().collect()
+        self.state.farewells.lock().by_writer.keys().copied().collect()
     }
 
     /// Lists the writers that may have changes which this peer lacks. Go peers take no part in a rotation.
@@ -86,6 +95,24 @@ impl SyncStatus {
         let mut missed = self.state.touch.lock().missed();
         missed.retain(|peer| !self.roster.is_foreign(peer));
         missed
+    }
+
+    /// Lists the writers that the others miss. A peer that has joined lately may never have met these.
+    pub(crate) async fn writers_missed_by_others(&self) -> BTreeSet<PeerId> {
+        let mut writers = self.writers().await;
+        writers.retain(|peer, is_present| *is_present && !self.roster.is_foreign(peer));
+        let answers = self.ask_for_settings(&writers.into_keys().collect()).await;
+        let missed = answers.values().flat_map(|answer| self.missed_by(answer));
+        missed
+            .chain(self.missed_by_stopped_writers())
+            .filter(|peer| self.roster.may_be_writer(peer))
+            .collect()
+    }
+
+    fn missed_by_stopped_writers(&self) -> Vec<PeerId> {
+        let farewells = self.state.farewells.lock();
+        let missed = farewells.by_writer.values().flat_map(|farewell| farewell.missed_writers.clone());
+        missed.filter(|peer| *peer != self.roster.local).collect()
     }
 
     /// Asks all writers, to find those that a rotation would leave trusting the old secret.
@@ -97,6 +124,8 @@ impl SyncStatus {
 
         // A peer that has joined or started lately knows less than the others.
         writers.extend(answers.values().flat_map(|answer| self.missed_by(answer)));
+        writers
+            .extend(self.missed_by_stopped_writers().into_iter().filter(|peer| roster.may_be_writer(peer)));
         let mut harmless = BTreeSet::from_iter(self.stopped_writers());
         let stopped_elsewhere = answers.values().flat_map(|answer| parse_ids(&answer.stopped_writers));
         harmless.extend(stopped_elsewhere.filter(|writer| roster.release_of(writer).is_none()));

@@ -114,9 +114,11 @@ async fn bulk_changes_pages_searches_and_totals() {
     assert_eq!(listed.lines().count() as u64, PINS / 5, "{listed}");
     let totals = cluster.members[1].ctl(&["totals"]).unwrap();
     assert!(totals.starts_with("pins: 250\ntypes:\n  > pin "), "{totals}");
-    let refused =
-        cluster.members[1].ctl(&["status", "--name", "fifth", &cid(0).to_string()]).unwrap_err().to_string();
-    assert!(refused.contains("CIDs cannot be combined with --name"), "{refused}");
+    let one = cid(0).to_string();
+    for command in [&["status", "--name", "fifth", &one][..], &["pin", "ls", "--name", "fifth", &one]] {
+        let refused = cluster.members[1].ctl(command).unwrap_err().to_string();
+        assert!(refused.contains("CIDs cannot be combined with --name"), "{refused}");
+    }
 }
 
 #[tokio::test]

@@ -370,3 +370,108 @@ fn a_writer_that_has_joined_since_a_rotation_gets_the_next_secret_although_it_is
     late.peer.start().unwrap();
     until_ok(founder, "ctl secret retire");
 }
+
+#[test]
+fn a_writer_that_is_off_keeps_its_place_although_the_asked_peer_has_never_met_it() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut newcomer = cluster.make(Node, &WATCHFUL).unwrap();
+    let [founder, absent] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(founder, &format!("grep -q {} peer/trust.json", absent.peer.id()));
+    absent.peer.stop().unwrap();
+    founder.until_offers(1).unwrap();
+    newcomer.peer.start().unwrap();
+    add_reaches(&newcomer, founder);
+
+    script(&newcomer, "ctl followers open").fails_with(absent.peer.id());
+    assert!(script(&newcomer, "ctl secret rotate --force").ok().contains(absent.peer.id()));
+    absent.peer.start().unwrap();
+    until_ok(&newcomer, "ctl secret retire");
+    add_reaches(absent, &newcomer);
+}
+
+#[test]
+fn a_writer_that_has_joined_while_the_rotating_peer_was_off_gets_the_next_secret() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut late = cluster.make(Node, &WATCHFUL).unwrap();
+    let [rotating, witness] = &mut cluster.members[..] else { unreachable!() };
+    let secret =
+        script(rotating, "(ctl secret rotate; ctl secret retire; ctl secret export new) >&2; cat new").ok();
+    rotating.peer.stop().unwrap();
+    late.peer.set_variable("CLUSTER_SECRET", &secret);
+    late.peer.join(&[witness.peer.swarm_address()]);
+    late.peer.start().unwrap();
+    add_reaches(&late, witness);
+    until_ok(witness, &format!("grep -q {} peer/trust.json", late.peer.id()));
+    late.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
+    add_reaches(witness, rotating);
+
+    let rotate = || script(rotating, "ctl secret rotate");
+    until_ran(rotating, "it rotates", rotate, |ran| ran.code == 0);
+    late.peer.start().unwrap();
+    until_ok(rotating, "ctl secret retire");
+    add_reaches(&late, rotating);
+}
+
+#[test]
+fn an_allocation_earns_a_holder_of_the_old_secret_neither_a_backup_nor_trust() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut thief = cluster.make(Node, &WATCHFUL).unwrap();
+    let [rotating, behind] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(behind, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
+    behind.peer.stop().unwrap();
+    script(rotating, "ctl secret rotate").ok();
+    rotating.peer.stop().and_then(|()| behind.peer.start()).unwrap();
+    thief.peer.join(&[behind.peer.swarm_address()]);
+    thief.peer.start().unwrap();
+    let id = thief.peer.id().to_owned();
+    until_ok(behind, &format!("ctl pin add --no-status --replication 2 --allocations {id} bafkqaaa"));
+    assert!(behind.ctl(&["--enc", "json", "pin", "ls", "bafkqaaa"]).unwrap().contains(&id));
+
+    rotating.peer.start().unwrap();
+    until_ok(rotating, "ctl secret retire");
+    thief.peer.stop().unwrap();
+    for member in [&*rotating, &*behind] {
+        member.until("the thief is shut out", || Ok(reason(member, &thief) == "shut-out")).unwrap();
+    }
+    let file = thief.path("later.age");
+    until_ok(behind, &format!("ctl backup {file:?}"));
+    script(&thief, "service state restore --force later.age").fails_with("identity.json");
+    until_ok(behind, "ctl followers open");
+    assert_eq!(reason(behind, &thief), "unlisted");
+}
+
+#[test]
+fn a_writer_that_stops_names_those_that_a_rotation_must_not_forget() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let mut newcomer = cluster.make(Node, &WATCHFUL).unwrap();
+    let [founder, absent] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(founder, &format!("grep -q {} peer/trust.json", absent.peer.id()));
+    absent.peer.stop().unwrap();
+    founder.until_offers(1).unwrap();
+    newcomer.peer.start().unwrap();
+    add_reaches(&newcomer, founder);
+    founder.until_offers(2).unwrap();
+    founder.peer.stop().unwrap();
+
+    script(&newcomer, "ctl secret rotate").fails_with(absent.peer.id());
+    assert!(script(&newcomer, "ctl secret rotate --force").ok().contains(absent.peer.id()));
+}
+
+#[test]
+fn a_peer_that_has_missed_a_rotation_takes_only_new_invitations_and_they_earn_no_later_secret() {
+    let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
+    let [rotating, behind] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(behind, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
+    script(behind, "ctl peers invite >cancelled").ok();
+    behind.peer.stop().unwrap();
+    script(rotating, "ctl secret rotate").ok();
+    rotating.peer.stop().and_then(|()| behind.peer.start()).unwrap();
+
+    script(behind, "$SERVICE -c first init --join cancelled").fails_with("cancelled the invitation");
+    script(behind, "ctl peers invite >new; $SERVICE -c second init --join new").ok();
+    rotating.peer.start().unwrap();
+    until_ok(rotating, "ctl secret retire");
+    until_ok(rotating, "ctl peers ls --all | grep 'rotated without it'");
+    until_ok(rotating, "ctl secret rotate");
+    assert_eq!(script(rotating, "ctl secret status | grep -c 12D3").ok(), "2");
+}
