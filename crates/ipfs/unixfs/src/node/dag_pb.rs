@@ -132,7 +132,15 @@ enum Value<'a> {
 }
 
 /// Removes the next field from `input`, and returns its number and its value.
+#[inline(always)] // It runs four times for each link, and a call costs more than most fields do.
 fn next_field<'a>(input: &mut &'a [u8]) -> Result<(u32, Value<'a>), Malformed> {
+    // The usual field has one byte for its key, and one for its length.
+    if let [key @ (0x0a | 0x12), length @ ..0x80, ref rest @ ..] = **input
+        && let Some((bytes, rest)) = rest.split_at_checked(length.into())
+    {
+        *input = rest;
+        return Ok((u32::from(key >> 3), Value::Bytes(bytes)));
+    }
     let invalid = |_| Malformed("it has an invalid number");
     let (field, wire_type) = decode_key(input).map_err(invalid)?;
     let number = decode_varint(input).map_err(invalid)?;
