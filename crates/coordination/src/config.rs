@@ -185,6 +185,8 @@ pub struct PeerSettings {
     pub is_in_touch: bool,
     /// Names the writers whose release is too old to run beside it.
     pub too_old_writers: Option<String>,
+    /// The IDs of the other writers that are no strangers to it, running or not.
+    pub familiar_writers: Vec<String>,
     /// The IDs of the writers that it is out of touch with.
     pub missed_writers: Vec<String>,
     /// The IDs of the writers that have told it that they stop.

@@ -53,6 +53,11 @@ impl Touch {
         has_new
     }
 
+    /// Lists all writers.
+    pub fn writers(&self) -> Vec<PeerId> {
+        self.list(|_| true)
+    }
+
     /// Lists the writers that have come, and are yet to be reached.
     pub fn to_reach(&self, now: UnixMillis) -> Vec<PeerId> {
         self.list(|writer| writer.missed_since.is_some() && self.is_recent(now, writer.present_since))

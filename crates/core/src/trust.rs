@@ -77,6 +77,7 @@ struct State {
     bootstrap: Option<BTreeSet<PeerId>>,
     /// See [`TrustSet::note_contact`].
     is_in_touch: bool,
+    losses_of_contact: u64,
     /// Whether this peer knew no other writer at its start, or when it was last in touch. All are new to it then.
     is_finding_its_cluster: bool,
 }
@@ -288,6 +289,7 @@ impl TrustSet {
     /// its knowledge, and so makes only those peers trusted that it has known before.
     pub fn note_contact(&self, is_in_touch: bool, writers: impl IntoIterator<Item = PeerId>) {
         let mut state = self.state.write();
+        state.losses_of_contact += u64::from(state.is_in_touch && !is_in_touch);
         state.is_in_touch = is_in_touch;
         if is_in_touch || state.record.familiar.is_none() {
             let familiar = BTreeSet::from_iter(writers);
@@ -307,6 +309,11 @@ impl TrustSet {
     /// Returns what was [noted](TrustSet::note_contact) last.
     pub fn is_in_touch(&self) -> bool {
         self.state.read().is_in_touch
+    }
+
+    /// Counts how often this process has lost contact with the other writers.
+    pub fn losses_of_contact(&self) -> u64 {
+        self.state.read().losses_of_contact
     }
 
     /// Returns whether another writer may have rotated the secret without this peer's knowledge.

@@ -58,7 +58,7 @@ impl BackupApi for BackupService {
             let (lacks, lacks_of_kubo) = Box::pin(self.catch_up_for_backup()).await?;
             let local = self.roster.local;
             let others = Vec::from_iter(self.sync_status.writers().await.into_keys());
-            let mut key_holders = Box::pin(self.sync_status.writers_missed_by_others()).await;
+            let mut key_holders = Box::pin(self.sync_status.writers_known_to_others()).await;
             key_holders.extend(&others);
             let (own, cluster_keys) =
                 keys.cluster_secret.then(|| self.cluster_keys(&key_holders)).transpose()?.unzip();

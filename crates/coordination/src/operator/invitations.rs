@@ -6,12 +6,16 @@ use cluster_core::{
     invitation::Invitation,
     keyring::Keyring,
     ports::{Network, cluster_api::ApiError, membership_api::Invited},
-    tables::{Follows, Invitations, Rows, SecretRotation, Write},
+    tables::{Invitations, Rows, Write},
 };
 use cluster_runtime::now;
 use multiaddr::Protocol;
 use parking_lot::Mutex;
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::time::{sleep, timeout};
 use zeroize::Zeroizing;
 
@@ -31,8 +35,8 @@ pub(crate) struct InvitationService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) network: Arc<dyn Network>,
-    /// The keys of the passes that this process has made.
-    pub(crate) own_passes: Mutex<BTreeSet<String>>,
+    /// The keys of the passes that this process has made, each with how often it had lost contact by then.
+    pub(crate) own_passes: Mutex<BTreeMap<String, u64>>,
 }
 
 impl InvitationService {
@@ -84,7 +88,7 @@ impl InvitationService {
                 Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
             };
             self.tables.write(with_ended).await?;
-            self.own_passes.lock().insert(key_of(&pass[..]));
+            self.own_passes.lock().insert(key_of(&pass[..]), self.tables.trust.losses_of_contact());
         }
         let invitation = Invitation { secret: self.secret()?, peer: self.roster.local, addresses, pass };
         Ok(Invited { word: invitation.word(), notes })
@@ -112,21 +116,12 @@ impl InvitationService {
         // Strangers may ask, so they get no further than this cheap check.
         check(&self.roster.rows())?;
         self.check_not_cancelled(pass).await?;
-        let admit = |known: &Rows| {
-            check(known)?;
-            let mut writes = vec![self.tables.vouch(peer)];
-            // The newcomer has the current secret, and must get the next one even if it starts only after that.
-            if known.has::<SecretRotation>(&()) && !self.tables.trust.may_have_missed_rotation() {
-                writes.push(Write::set::<Follows>(&peer, false));
-            }
-            Ok(writes)
-        };
-        self.tables.write(admit).await
+        self.tables.write(|known| check(known).map(|()| vec![self.tables.vouch(peer)])).await
     }
 
-    /// Fails if `pass` is from before this peer's start, and a rotation that it has missed may have cancelled it.
+    /// Fails if `pass` is from before this peer lost contact with the others, and a rotation that it has missed may have cancelled it.
     async fn check_not_cancelled(&self, pass: &[u8]) -> Result<(), ApiError> {
-        if self.own_passes.lock().contains(&key_of(pass)) {
+        if self.own_passes.lock().get(&key_of(pass)) == Some(&self.tables.trust.losses_of_contact()) {
             return Ok(());
         }
         let in_touch = async {
@@ -134,7 +129,7 @@ impl InvitationService {
                 sleep(Duration::from_millis(50)).await;
             }
         };
-        let cause = "the inviting peer has not met the other writers since its start, and a rotation of the secret may have \
+        let cause = "the inviting peer is out of touch with the other writers, and a rotation of the secret may have \
                      cancelled the invitation; ask that peer for a new one";
         let refusal = |_| ApiError::Impossible { what: "use the invitation", cause: cause.to_owned() };
         timeout(CONTACT_LIMIT, in_touch).await.map_err(refusal)

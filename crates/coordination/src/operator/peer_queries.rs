@@ -73,8 +73,8 @@ impl QueryHandler {
                 let peers = BTreeSet::from_iter(writers.chain(self.roster.own_members()));
                 serde_json::to_vec(&Vec::from_iter(peers.iter().map(|peer| self.roster.route_to(peer))))
             }
-            PeerQuery::Farewell { process, missed_writers } => {
-                self.sync_status.on_farewell(from, process, &missed_writers);
+            PeerQuery::Farewell { process, familiar_writers } => {
+                self.sync_status.on_farewell(from, process, &familiar_writers);
                 serde_json::to_vec(&())
             }
             PeerQuery::Hello { process } => serde_json::to_vec(&self.duplicate_ids.on_hello(from, process)),
@@ -165,6 +165,7 @@ impl QueryHandler {
             removed: self.tables.trust.forgotten().iter().map(ToString::to_string).collect(),
             last_relays: self.roster.last_relays(),
             is_in_touch: self.tables.trust.is_in_touch(),
+            familiar_writers: self.sync_status.familiar_writers().iter().map(ToString::to_string).collect(),
             missed_writers: self.sync_status.missed_writers().iter().map(ToString::to_string).collect(),
             too_old_writers: self
                 .roster

@@ -142,7 +142,7 @@ impl SecretService {
     /// Lists the writers that this peer or another one knows of, running or not.
     pub(super) async fn all_writers(&self) -> Result<BTreeSet<PeerId>, ApiError> {
         let mut writers = self.invitations.writers().await?;
-        writers.extend(Box::pin(self.sync_status.writers_missed_by_others()).await);
+        writers.extend(Box::pin(self.sync_status.writers_known_to_others()).await);
         Ok(writers)
     }
 
@@ -154,8 +154,9 @@ impl SecretService {
         }
         let followers = roster.known_followers().into_iter().filter(|peer| roster.is_trusted(peer));
         let witnessed = roster.witnessed().into_iter().filter(|peer| roster.is_trusted(peer));
-        let trusted = self.all_writers().await?.into_iter().chain(followers).chain(witnessed);
-        Ok(trusted.filter(|peer| !roster.is_shut_out(peer)).collect())
+        let mut recipients = self.all_writers().await?;
+        recipients.extend(followers.chain(witnessed).filter(|peer| !roster.is_shut_out(peer)));
+        Ok(recipients)
     }
 
     async fn state_of(&self, peer: PeerId, secret: Fingerprint) -> RecipientState {
@@ -194,7 +195,7 @@ impl SecretService {
         recipients: BTreeSet<PeerId>,
     ) -> Result<SecretStatus, ApiError> {
         let roster = &self.roster;
-        let exposure = self.sync_status.exposure_to_old_secret().await;
+        let exposure = self.sync_status.exposure_to_old_secret(&recipients).await;
         if !exposure.silent.is_empty() {
             let cause = format!(
                 "a silent writer that still runs would go on trusting the old secret. Not known to be off: {}. Reconnect each, \

@@ -104,8 +104,8 @@ pub enum PeerQuery {
     Farewell {
         /// The `process` of the caller's pings.
         process: u64,
-        /// The IDs of the writers that the caller is out of touch with.
-        missed_writers: Vec<String>,
+        /// As in [`PeerSettings`](crate::PeerSettings).
+        familiar_writers: Vec<String>,
     },
     /// Answered with the IDs that the peer has seen two processes use.
     Hello {

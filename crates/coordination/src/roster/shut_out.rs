@@ -2,12 +2,12 @@
 //! (reference/trust.md#rotating-the-secret).
 //!
 //! A machine with the old secret may meet a peer that has missed the rotation. Later it can no longer connect, but its
-//! address, its ping, its allocations and its voucher stay. Those must not make it a writer, who would get backups and the next secret.
+//! address, its ping and its allocations stay. Those must not make it a writer, who would get backups and the next secret.
 
 use super::Roster;
 use cluster_core::{
     PeerId,
-    tables::{Follows, SecretRotation},
+    tables::{Follows, SecretRotation, Trusted},
     trust::Standing,
 };
 use std::collections::BTreeSet;
@@ -18,23 +18,23 @@ impl Roster {
         self.needs_witness(peer) && !self.trust.is_familiar(peer) && !self.network.uses_current_secret(peer)
     }
 
-    /// Returns whether `peer` has only a secret or an invitation to show, and neither the rotation nor a writer says that it is current.
+    /// Returns whether `peer` is left out of the last rotation, and nothing but a secret that may be older speaks for it.
     pub(crate) fn needs_witness(&self, peer: &PeerId) -> bool {
         let is_left_out =
             self.rows().get::<SecretRotation>(&()).is_some_and(|rotation| !rotation.includes(peer));
-        is_left_out
-            && !self.is_raft
-            && matches!(
-                self.trust.standing(peer),
-                Standing::HasSecret | Standing::Stranger | Standing::Invited
-            )
-            && !self.witnessed().contains(peer)
+        is_left_out && !self.is_raft && self.has_only_secret(peer) && !self.witnessed().contains(peer)
     }
 
-    /// Returns whether `peer`, which another writer has named as a writer, counts as one here. It may be new to this peer.
-    pub(crate) fn may_be_writer(&self, peer: &PeerId) -> bool {
-        let is_new = self.trust.standing(peer) == Standing::Stranger;
-        (is_new || self.is_writer(peer)) && !self.is_shut_out(peer)
+    fn has_only_secret(&self, peer: &PeerId) -> bool {
+        match self.trust.standing(peer) {
+            Standing::HasSecret | Standing::Stranger => true,
+            // A removed writer can still invite through a peer that has missed its removal.
+            Standing::Invited => self
+                .rows()
+                .versions::<Trusted>()
+                .any(|(invited, _, signer)| invited == *peer && self.is_forgotten(&signer)),
+            _ => false,
+        }
     }
 
     /// Lists the peers whose role a writer has noted: by a row if it follows, and otherwise by a tombstone.

@@ -5,7 +5,7 @@
 
 use super::SyncStatus;
 use crate::{PeerQuery, PeerSettings};
-use cluster_core::PeerId;
+use cluster_core::{PeerId, trust::Standing};
 use futures_util::future::join_all;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,7 +27,7 @@ pub(super) struct Farewells {
 struct Farewell {
     process: u64,
     /// Nobody can ask the stopped writer for these, and it may have been the only one that knew them.
-    missed_writers: Vec<PeerId>,
+    familiar_writers: Vec<PeerId>,
 }
 
 /// The writers, by whether they could go on trusting a secret whose rotation they miss.
@@ -46,8 +46,8 @@ impl SyncStatus {
             return;
         }
         let Some(report) = self.informers.own_report() else { return };
-        let missed_writers = self.missed_writers().iter().map(ToString::to_string).collect();
-        let farewell = PeerQuery::Farewell { process: report.process, missed_writers };
+        let familiar_writers = self.familiar_writers().iter().map(ToString::to_string).collect();
+        let farewell = PeerQuery::Farewell { process: report.process, familiar_writers };
         let mut writers = roster.present();
         writers.retain(|peer| *peer != roster.local && roster.is_writer(peer) && !roster.is_foreign(peer));
         // A writer that misses this asks for `--force` if it is to rotate the secret.
@@ -55,9 +55,9 @@ impl SyncStatus {
         _ = timeout(FAREWELL_LIMIT, join_all(Vec::from_iter(writers.into_iter().map(tell)))).await;
     }
 
-    pub(crate) fn on_farewell(&self, writer: PeerId, process: u64, missed_writers: &[String]) {
+    pub(crate) fn on_farewell(&self, writer: PeerId, process: u64, familiar_writers: &[String]) {
         if self.roster.is_writer(&writer) {
-            let farewell = Farewell { process, missed_writers: parse_ids(missed_writers) };
+            let farewell = Farewell { process, familiar_writers: parse_ids(familiar_writers) };
             self.state.farewells.lock().by_writer.insert(writer, farewell);
         }
     }
@@ -97,35 +97,47 @@ impl SyncStatus {
         missed
     }
 
-    /// Lists the writers that the others miss. A peer that has joined lately may never have met these.
-    pub(crate) async fn writers_missed_by_others(&self) -> BTreeSet<PeerId> {
-        let mut writers = self.writers().await;
-        writers.retain(|peer, is_present| *is_present && !self.roster.is_foreign(peer));
-        let answers = self.ask_for_settings(&writers.into_keys().collect()).await;
-        let missed = answers.values().flat_map(|answer| self.missed_by(answer));
-        missed
-            .chain(self.missed_by_stopped_writers())
-            .filter(|peer| self.roster.may_be_writer(peer))
-            .collect()
+    /// Lists the writers that this peer can name to another one: those that it has met, and a rotation has not shut out.
+    pub(crate) fn familiar_writers(&self) -> Vec<PeerId> {
+        let roster = &self.roster;
+        let mut writers = self.state.touch.lock().writers();
+        writers.retain(|peer| {
+            self.tables.trust.is_familiar(peer) && !roster.is_foreign(peer) && !roster.is_visitor(peer)
+        });
+        writers
     }
 
-    fn missed_by_stopped_writers(&self) -> Vec<PeerId> {
-        let farewells = self.state.farewells.lock();
-        let missed = farewells.by_writer.values().flat_map(|farewell| farewell.missed_writers.clone());
-        missed.filter(|peer| *peer != self.roster.local).collect()
+    /// Lists the writers that the others know. A peer that has joined lately, or was off, may never have met these.
+    pub(crate) async fn writers_known_to_others(&self) -> BTreeSet<PeerId> {
+        let mut present = self.writers().await;
+        present.retain(|peer, is_present| *is_present && !self.roster.is_foreign(peer));
+        let answers = self.ask_for_settings(&present.into_keys().collect()).await;
+        let mut named =
+            BTreeSet::from_iter(answers.values().flat_map(|answer| parse_ids(&answer.familiar_writers)));
+        for farewell in self.state.farewells.lock().by_writer.values() {
+            named.extend(&farewell.familiar_writers);
+        }
+        named.retain(|peer| self.may_be_other_writer(peer));
+        named
+    }
+
+    /// A writer that another one has named may be a stranger here.
+    fn may_be_other_writer(&self, peer: &PeerId) -> bool {
+        let is_stranger = self.tables.trust.standing(peer) == Standing::Stranger;
+        *peer != self.roster.local && (is_stranger || self.roster.is_writer(peer))
     }
 
     /// Asks all writers, to find those that a rotation would leave trusting the old secret.
-    pub(crate) async fn exposure_to_old_secret(&self) -> Exposure {
+    pub(crate) async fn exposure_to_old_secret(&self, recipients: &BTreeSet<PeerId>) -> Exposure {
         let roster = &self.roster;
         let mut writers = BTreeSet::from_iter(self.observe().await.into_keys());
+        writers.extend(recipients.iter().filter(|peer| self.may_be_other_writer(peer)));
         writers.retain(|peer| !roster.is_foreign(peer));
         let answers = self.ask_for_settings(&writers).await;
 
         // A peer that has joined or started lately knows less than the others.
         writers.extend(answers.values().flat_map(|answer| self.missed_by(answer)));
-        writers
-            .extend(self.missed_by_stopped_writers().into_iter().filter(|peer| roster.may_be_writer(peer)));
+
         let mut harmless = BTreeSet::from_iter(self.stopped_writers());
         let stopped_elsewhere = answers.values().flat_map(|answer| parse_ids(&answer.stopped_writers));
         harmless.extend(stopped_elsewhere.filter(|writer| roster.release_of(writer).is_none()));

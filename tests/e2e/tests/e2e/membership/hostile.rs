@@ -367,7 +367,8 @@ async fn ten_thousand_connections() {
     open_many_connections(9976, 24).await;
 }
 
-/// With this many members, the victim's gossip no longer goes directly to the other honest peer.
+/// With this many members, the victim's gossip no longer goes directly to the other honest peer. The members
+/// forward it on this test's one thread, so pings arrive in time only in a release build that has the machine to itself.
 #[tokio::test]
 #[ignore = "soak"]
 async fn a_crowd_of_members() {

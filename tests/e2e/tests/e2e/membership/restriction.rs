@@ -458,7 +458,7 @@ fn a_writer_that_stops_names_those_that_a_rotation_must_not_forget() {
 }
 
 #[test]
-fn a_peer_that_has_missed_a_rotation_takes_only_new_invitations_and_they_earn_no_later_secret() {
+fn a_peer_that_has_missed_a_rotation_takes_only_new_invitations() {
     let mut cluster = Cluster::start("crdt", &[Node; 2], &WATCHFUL).unwrap();
     let [rotating, behind] = &mut cluster.members[..] else { unreachable!() };
     until_ok(behind, &format!("grep -q {} peer/trust.json", rotating.peer.id()));
@@ -469,9 +469,30 @@ fn a_peer_that_has_missed_a_rotation_takes_only_new_invitations_and_they_earn_no
 
     script(behind, "$SERVICE -c first init --join cancelled").fails_with("cancelled the invitation");
     script(behind, "ctl peers invite >new; $SERVICE -c second init --join new").ok();
+    let invited = script(behind, "grep -o '12D3[[:alnum:]]*' second/identity.json").ok();
     rotating.peer.start().unwrap();
-    until_ok(rotating, "ctl secret retire");
+    add_reaches(rotating, behind);
+    until_ok(rotating, &format!("ctl secret rotate 2>&1 | grep {invited}"));
+    assert!(script(rotating, "ctl secret rotate --force").ok().contains(&invited));
+}
+
+#[test]
+fn a_removed_writer_earns_nobody_the_next_secret_through_a_peer_that_was_off() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
+    let [rotating, behind, removed] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(behind, &format!("grep -q {} peer/trust.json", removed.peer.id()));
+    behind.peer.stop().and_then(|()| removed.peer.stop()).unwrap();
+    script(
+        rotating,
+        &format!("ctl peers rm --forget --force {}; ctl secret rotate --force", removed.peer.id()),
+    )
+    .ok();
+    rotating.peer.stop().and_then(|()| behind.peer.start()).and_then(|()| removed.peer.start()).unwrap();
+
+    script(removed, "ctl peers invite >token; $SERVICE -c planted init --join token").ok();
+    let planted = script(removed, "grep -o '12D3[[:alnum:]]*' planted/identity.json").ok();
+    behind.until("it has the voucher", || Ok(behind.rest_text("/trust")?.contains(&planted))).unwrap();
+    removed.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
     until_ok(rotating, "ctl peers ls --all | grep 'rotated without it'");
-    until_ok(rotating, "ctl secret rotate");
-    assert_eq!(script(rotating, "ctl secret status | grep -c 12D3").ok(), "2");
+    assert!(!script(rotating, "ctl secret rotate --force").ok().contains(&planted));
 }
