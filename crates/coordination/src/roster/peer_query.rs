@@ -223,7 +223,7 @@ mod tests {
         let error = serde_json::from_str::<PeerQuery>("\"?\"").unwrap_err().to_string();
         let fields = json!({
             "pass": vec![0; 16], "peer": "", "since": 0, "cids": [], "key": "", "record": "", "topic": "", "question": null,
-            "process": 0, "limit": 1, "heads": "", "query": "",
+            "process": 0, "limit": 1, "heads": "", "query": "", "familiar_writers": [],
         });
         let arguments = [
             json!(null),
