@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use cluster_client::api_types::core::Named;
 use cluster_client::{Host, Multiaddr, PeerId};
 #[cfg(feature = "libp2p")]
-use cluster_net::{DomainError, look_up, look_up_with};
+use cluster_net_common::dnsaddr::{DomainError, look_up, look_up_with};
 use std::collections::BTreeMap;
 
 /// Addresses by peer ID, without the `/p2p/<peer ID>` suffix.

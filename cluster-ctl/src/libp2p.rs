@@ -5,7 +5,7 @@ use cluster_client::{
     BodyFrames, BoxFuture, Connector, Host, ReqwestConnector, TransportError, UploadBody,
     api_types::core::ClusterSecret,
 };
-use cluster_net::HttpHost;
+use cluster_transport::HttpHost;
 use futures_util::{StreamExt, TryStreamExt};
 use http_body::{Body, Frame};
 use http_body_util::{BodyStream, Full, StreamBody};

@@ -63,6 +63,9 @@ pub enum DaemonError {
     /// The swarm cannot start.
     #[error("starting the swarm: {0}")]
     Swarm(#[from] SwarmError),
+    /// The host that serves the API over libp2p cannot start.
+    #[error("starting the API over libp2p: {0}")]
+    HttpHost(#[from] cluster_transport::HttpHostError),
     /// A file about trust, or the keyring, cannot be read.
     #[error(transparent)]
     SideFile(#[from] cluster_config::SideFileError),

@@ -7,8 +7,9 @@ use cluster_api_server::{
 use cluster_config::{Config, HttpApiConfig, HttpLimits, ProxyConfig, SecretText};
 use cluster_core::PeerId;
 use cluster_kubo_rpc::ProxyConfig as ProxySettings;
-use cluster_net::{BoxedStream, HttpHost, HttpHostConfig};
+use cluster_net::BoxedStream;
 use cluster_runtime::Tasks;
+use cluster_transport::{HttpHost, HttpHostConfig};
 use rustix::process::{Resource, getrlimit};
 use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Mutex, mpsc};

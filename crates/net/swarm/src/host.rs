@@ -11,45 +11,36 @@ mod error;
 pub(crate) mod fuzzing;
 mod gossip;
 mod handle;
-mod header_check;
 mod heartbeat;
-mod http_host;
 mod inbound;
-mod link_error;
 mod links;
 mod mdns;
-mod named_tcp;
 mod own_addresses;
 mod parts;
 mod peerstore;
 mod port_mapping;
-mod private_stream;
 mod protocols;
 mod refusal_alarm;
 mod relay;
 mod routing;
-mod secrets;
 mod shared;
-mod socket_counters;
 mod start;
 mod topic_alarm;
-mod transport;
+
 #[cfg(test)]
 mod vectors;
 mod worker;
 mod wrong_secret_alarm;
 
-use cluster_net_common::{
-    counted_streams, descriptors, dnsaddr, inbound_gate, memory_gate, multiplexer, names, own_port, streams,
-};
+use cluster_net_common::{counted_streams, descriptors, dnsaddr, inbound_gate, memory_gate, streams};
 pub use config::{ConnectionManagerConfig, PubsubConfig, ResourceLimits, SwarmConfig};
 pub use counters::SwarmCounters;
-pub use dnsaddr::{DomainError, look_up, look_up_with, txt_records};
+pub use dnsaddr::txt_records;
 pub use error::SwarmError;
 pub use gossip::heads_topic;
 pub use handle::Host;
 pub(crate) use handle::STOP_LIMIT;
-pub use http_host::{HTTP_PROTOCOL, HttpHost, HttpHostConfig, TakeStream};
+
 pub use parts::HostParts;
 pub(crate) use protocols::{CONTENT_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT};
 pub use protocols::{

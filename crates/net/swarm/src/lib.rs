@@ -1,4 +1,4 @@
-//! The private swarm: transport, gossip, routing, block exchange and calls between peers.
+//! The private swarm: gossip, routing, block exchange and calls between peers.
 //!
 //! Except in protocols of our own, such as Raft's, this crate exchanges the same bytes as Go IPFS Cluster peers. A
 //! citation such as `(internals/wire-protocol.md#bitswap)` names a section of a page under `docs/`.
@@ -23,10 +23,9 @@ use cluster_net_common::{bitswap, counter, open_streams, stream_io};
 pub use content::Readers;
 pub use counter::Counter;
 pub use host::{
-    ConnectionManagerConfig, DomainError, HTTP_PROTOCOL, Host, HostParts, HttpHost, HttpHostConfig,
-    InboundStreams, OWN_RPC_PROTOCOL, PubsubConfig, RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL,
-    RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL, ResourceLimits, STREAM_PROTOCOLS, SwarmConfig, SwarmCounters,
-    SwarmError, TakeStream, heads_topic, look_up, look_up_with, txt_records,
+    ConnectionManagerConfig, Host, HostParts, InboundStreams, OWN_RPC_PROTOCOL, PubsubConfig,
+    RAFT_CONTROL_PROTOCOL, RAFT_LOG_PROTOCOL, RAFT_SNAPSHOT_PROTOCOL, RPC_PROTOCOL, ResourceLimits,
+    STREAM_PROTOCOLS, SwarmConfig, SwarmCounters, SwarmError, heads_topic, txt_records,
 };
 pub use open_streams::{BoxedStream, Duplex, OpenError, OpenStreams};
 pub use swarm::{Swarm, SwarmParts};

@@ -1,13 +1,14 @@
 //! Calls a peer without being one, as `init --join` and `doctor` do.
 
 use crate::{
-    BoxedStream, HttpHost, OpenError, OpenStreams, SwarmError,
+    BoxedStream, OpenError, OpenStreams,
     rpc::{PROTOCOLS, RpcClient},
 };
 use cluster_core::{
     ClusterSecret, Multiaddr, PeerId,
     ports::{BoxFuture, PeerCalls, Rpc},
 };
+use cluster_transport::{HttpHost, HttpHostError};
 use libp2p::StreamProtocol;
 use std::sync::Arc;
 
@@ -23,7 +24,7 @@ impl Visitor {
     ///
     /// # Errors
     /// When the transport cannot be set up.
-    pub async fn new(secret: Option<ClusterSecret>, address: Multiaddr) -> Result<Self, SwarmError> {
+    pub async fn new(secret: Option<ClusterSecret>, address: Multiaddr) -> Result<Self, HttpHostError> {
         Ok(Self { host: HttpHost::client(secret).await?, address })
     }
 

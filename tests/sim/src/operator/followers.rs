@@ -19,7 +19,9 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use tokio::time::sleep;
 
 const PIN_SIZE: usize = 4096;
-const NEW_PINS: usize = 4;
+const OLD_PINS: usize = 10;
+/// Which followers take a pin depends on its CID, so the mean over fewer pins would vary too much.
+const NEW_PINS: usize = 10;
 /// The length of each of the two measured phases.
 const SECONDS: u64 = 30;
 
@@ -81,7 +83,7 @@ impl Crowd {
                 Bytes::copy_from_slice(&world.bytes::<PIN_SIZE>()),
             )
         };
-        for _ in 0..16 {
+        for _ in 0..OLD_PINS {
             add().await.context("cannot add")?;
         }
         let taken = |kind| world.tally.lock().0.remove(kind).unwrap_or(0);

@@ -65,5 +65,5 @@ fn outsiders_with_the_secret_change_nothing() {
 #[test]
 fn followers_that_come_and_go_spare_their_host() {
     let cost = operator::Crowd { online: 24, is_meshed: true }.run(|| 0).unwrap();
-    assert!(cost.uploads < 3.5 && cost.copies >= 4.5 && (1..32 << 10).contains(&cost.checks), "{cost:?}");
+    assert!(cost.uploads < 3.5 && cost.copies > 4.5 && (1..32 << 10).contains(&cost.checks), "{cost:?}");
 }

@@ -19,7 +19,8 @@ const MAP: &[(&str, &[&str])] = &[
     ("datastore", &["runtime", "core"]),
     ("net-common", &["unixfs", "core"]),
     ("public-net", &["net-common", "ipns", "kubo", "unixfs", "runtime", "core"]),
-    ("net", &["net-common", "xsalsa20", "runtime", "core"]),
+    ("transport", &["net-common", "xsalsa20", "runtime", "core"]),
+    ("net", &["transport", "net-common", "runtime", "core"]),
     ("consensus", &["runtime", "core"]),
     ("kubo", &["http-proxy", "unixfs", "runtime", "core"]),
     ("blockstore", &["unixfs", "runtime", "core"]),
@@ -66,6 +67,7 @@ const MAP: &[(&str, &[&str])] = &[
             "api-types",
             "datastore",
             "net",
+            "transport",
             "public-net",
             "certificates",
             "consensus",
@@ -92,7 +94,20 @@ const MAP: &[(&str, &[&str])] = &[
     ("same-features", &[]),
     ("service", &["daemon", "admin", "config", "cli", "same-features"]),
     ("follow", &["daemon", "config", "client", "cli", "same-features"]),
-    ("ctl", &["runtime", "backup", "client", "transfer", "net", "cli", "unixfs", "same-features"]),
+    (
+        "ctl",
+        &[
+            "runtime",
+            "backup",
+            "client",
+            "transfer",
+            "transport",
+            "net-common",
+            "cli",
+            "unixfs",
+            "same-features",
+        ],
+    ),
 ];
 
 /// Crates that `core` may not depend on, directly or indirectly.

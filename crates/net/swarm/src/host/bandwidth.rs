@@ -1,12 +1,9 @@
 //! Counts the traffic of the swarm: one figure for each protocol of ours, and one sum for everything that libp2p
 //! sends by itself (gossip, routing, identify, and the negotiation at the start of every stream).
 
-use super::{
-    counted_streams::{ByteCounter, CountedMuxer},
-    protocols::STREAM_PROTOCOLS_WITH_RAFT,
-};
+use super::{counted_streams::ByteCounter, protocols::STREAM_PROTOCOLS_WITH_RAFT};
 use cluster_core::ports::swarm::Traffic;
-use libp2p::{PeerId, StreamProtocol, core::muxing::StreamMuxerBox};
+use libp2p::StreamProtocol;
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
 
@@ -54,9 +51,9 @@ impl Bandwidth {
         known.map_or_else(Arc::default, |(_, counter)| counter.clone())
     }
 
-    /// Wraps a connection, so that the bytes of all its streams are counted.
-    pub(super) fn count_connection(&self, peer: PeerId, muxer: StreamMuxerBox) -> (PeerId, StreamMuxerBox) {
-        (peer, StreamMuxerBox::new(CountedMuxer::new(muxer, self.all.clone())))
+    /// Returns the byte counter for the streams of all protocols.
+    pub(super) fn counter_of_all(&self) -> Arc<ByteCounter> {
+        self.all.clone()
     }
 
     /// Returns `(name, [received, sent])` byte totals: first for libp2p's built-in protocols combined, then for each of

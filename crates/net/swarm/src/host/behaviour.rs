@@ -14,6 +14,7 @@ use super::{
     routing,
     streams::{InboundStreams, Streams},
 };
+use cluster_transport::MAX_PER_PEER;
 use libp2p::{
     allow_block_list::{self, BlockedPeers},
     autonat, connection_limits, dcutr, gossipsub, identify,
@@ -22,9 +23,6 @@ use libp2p::{
     swarm::{NetworkBehaviour, behaviour::toggle::Toggle},
 };
 use std::{sync::Arc, time::Duration};
-
-/// Limit on the connections to one peer. Usually there is one, or two if both peers dialled at the same time.
-pub(super) const MAX_PER_PEER: u32 = 8;
 
 /// Limit on the incoming connections whose handshake is not finished. Further ones are refused and counted.
 const MAX_PENDING_INBOUND: u32 = 256;

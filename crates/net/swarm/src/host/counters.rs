@@ -1,7 +1,8 @@
 //! Event counters of the libp2p host.
 
-use super::{bandwidth::Bandwidth, socket_counters::SocketCounters};
+use super::bandwidth::Bandwidth;
 use cluster_net_common::{counted_streams::ByteCounter, counter::Counter, streams::StreamCounters};
+use cluster_transport::SocketCounters;
 use libp2p::StreamProtocol;
 use std::sync::Arc;
 
@@ -39,7 +40,7 @@ pub struct SwarmCounters {
     /// Relayed connections upgraded to direct connections by hole punching.
     pub punched_holes: Counter,
     pub(super) bandwidth: Bandwidth,
-    pub(super) sockets: SocketCounters,
+    pub(super) sockets: Arc<SocketCounters>,
 }
 
 impl StreamCounters for SwarmCounters {

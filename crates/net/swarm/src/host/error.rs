@@ -1,6 +1,7 @@
 //! Why the host did not start.
 
 use cluster_core::Multiaddr;
+use cluster_transport::EncryptionError;
 
 /// An error that keeps the host of the swarm from starting.
 #[derive(Debug, thiserror::Error)]
@@ -24,14 +25,9 @@ pub enum SwarmError {
         /// The underlying error message.
         cause: String,
     },
-    /// The HTTP host cannot listen on its address.
-    #[error("cannot listen on {address}: {cause}; check api.restapi.libp2p_listen_multiaddress")]
-    ListenHttp {
-        /// The address.
-        address: Multiaddr,
-        /// The underlying error message.
-        cause: String,
-    },
+    /// The transport cannot be set up.
+    #[error(transparent)]
+    Encryption(#[from] EncryptionError),
     /// A part of the host cannot be set up.
     #[error("cannot set up {part}: {cause}")]
     Setup {

@@ -1,8 +1,9 @@
 //! The state that the worker and all handles share.
 
 use super::links::Links;
-use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains, secrets::Secrets};
+use super::{address_book::AddressBook, counters::SwarmCounters, domains::Domains};
 use cluster_core::{Multiaddr, PeerId, peer_state::Path, secret::Fingerprint};
+use cluster_transport::Secrets;
 use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},

@@ -14,16 +14,16 @@ use super::{
     peerstore,
     relay::{CircuitTransport, RelayServer},
     routing,
-    secrets::Secrets,
     shared::Shared,
-    transport,
     worker::Worker,
 };
 use cluster_core::{Multiaddr, Named, ports::BoxFuture};
 use cluster_net_common::own_port::check_free;
 use cluster_runtime::OnEnd;
+use cluster_transport::{Secrets, TransportParts};
 use libp2p::{
-    core::transport::ListenerId, gossipsub::IdentTopic, multiaddr::Protocol, swarm::Config as Libp2pConfig,
+    Transport, core::transport::ListenerId, gossipsub::IdentTopic, multiaddr::Protocol,
+    swarm::Config as Libp2pConfig,
 };
 use std::{collections::HashSet, io, net::Ipv6Addr, sync::Arc, time::Duration};
 use tokio::sync::mpsc;
@@ -73,10 +73,14 @@ impl Host {
                 finished: finished.clone(),
             };
             let (circuits, listener) = CircuitTransport::new(host.clone());
-            let secrets = shared.secrets.clone();
-            let counters = shared.counters.clone();
-            let transport =
-                transport::build(circuits, &config.keypair, secrets, config.dial_timeout, counters)?;
+            let transport = cluster_transport::build(TransportParts {
+                circuits: circuits.boxed(),
+                keypair: &config.keypair,
+                secrets: shared.secrets.clone(),
+                dial_timeout: config.dial_timeout,
+                sockets: shared.counters.sockets.clone(),
+                all_streams: shared.counters.bandwidth.counter_of_all(),
+            })?;
             let inbound = Arc::new(Inbound {
                 relay: Arc::new(RelayServer::new(host.clone(), &config, parts.trusted.clone())),
                 circuits: Arc::new(listener),

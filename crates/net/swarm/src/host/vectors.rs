@@ -2,12 +2,11 @@
 
 use super::{
     gossip::{MAX_FRAME, METRICS_TOPIC, heads_topic, message_id},
-    private_stream::PrivateStream,
     protocols::{RPC_PROTOCOL, STREAM_PROTOCOLS},
     routing::{self, LAN_PROTOCOL, WAN_PROTOCOL},
 };
-use cluster_core::{ClusterSecret, Multiaddr, PeerId};
-use futures_util::io::{AsyncRead, AsyncReadExt, AsyncWrite, Cursor};
+use cluster_core::{Multiaddr, PeerId};
+
 use libp2p::{
     gossipsub::{Message as GossipMessage, TopicHash},
     identity::{Keypair, PublicKey},
@@ -15,11 +14,6 @@ use libp2p::{
 };
 use prost::Message;
 use serde_json::Value;
-use std::{
-    io,
-    pin::Pin,
-    task::{Context, Poll},
-};
 
 fn parse(text: &str) -> Value {
     serde_json::from_str(text).unwrap()
@@ -31,47 +25,6 @@ fn vectors(text: &str) -> Vec<Value> {
 
 fn bytes(value: &Value) -> Vec<u8> {
     hex::decode(value.as_str().unwrap()).unwrap()
-}
-
-/// A socket that returns recorded bytes and discards what is written to it.
-struct Recorded(Cursor<Vec<u8>>);
-
-impl AsyncRead for Recorded {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buffer: &mut [u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
-    }
-}
-
-impl AsyncWrite for Recorded {
-    fn poll_write(self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Poll::Ready(Ok(bytes.len()))
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn poll_close(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-}
-
-#[tokio::test]
-async fn the_secret_decrypts_both_directions_of_a_go_connection() {
-    let handshake = &vectors(include_str!("../../../../../tests/fixtures/vectors/pnet.json"))[0]["decoded"];
-    let secret = ClusterSecret::parse_hex(handshake["psk"].as_str().unwrap()).unwrap();
-    for side in ["client", "server"] {
-        let sent = Recorded(Cursor::new(bytes(&handshake[format!("{side}_sent")])));
-        let secrets = [ClusterSecret::from_bytes([0; 32]), secret.clone()];
-        let (mut opened, _) = PrivateStream::open(sent, &secrets).await.unwrap();
-        let mut plain = Vec::new();
-        opened.read_to_end(&mut plain).await.unwrap();
-        assert_eq!(plain, bytes(&handshake[format!("{side}_plain")]), "{side}");
-    }
 }
 
 #[test]

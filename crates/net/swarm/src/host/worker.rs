@@ -17,7 +17,7 @@ mod reserving;
 mod trimming;
 
 use super::{
-    behaviour::{Behaviour, BehaviourEvent, MAX_PER_PEER},
+    behaviour::{Behaviour, BehaviourEvent},
     config::{ConnectionManagerConfig, SwarmConfig},
     error::SwarmError,
     handle::{Command, Host},
@@ -33,6 +33,7 @@ use super::{
 use crate::Trusted;
 use attempt::Table;
 use cluster_core::{Metric, Multiaddr, PeerId, ports::swarm::SwarmListener};
+use cluster_transport::MAX_PER_PEER;
 use connections::Connection;
 use dial_plan::DialPlan;
 use domain_queries::DomainQueries;

@@ -1,7 +1,8 @@
 //! Warns the operator about peers with a different secret, without flooding the log.
 
-use super::{counters::SwarmCounters, link_error::LinkError};
+use super::counters::SwarmCounters;
 use cluster_core::rate_limit::OncePer;
+use cluster_transport::LinkError;
 use std::{
     fmt::Display,
     sync::Arc,

@@ -67,7 +67,12 @@ struct Honest {
 
 impl Honest {
     async fn start(trust: Trust) -> Self {
-        let mut cluster = honest_cluster(trust, &[("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s")]);
+        Self::start_with(trust, &[]).await
+    }
+
+    async fn start_with(trust: Trust, variables: &[(&str, &str)]) -> Self {
+        let variables = [&[("CLUSTER_IPFSHTTP_CONNECTSWARMSDELAY", "0s")], variables].concat();
+        let mut cluster = honest_cluster(trust, &variables);
         cluster.members.iter_mut().for_each(|member| member.peer.start().unwrap());
         let mut honest = Self { cluster, memory: 0, next_pin: Cell::new(1 << 40) };
         honest.agree().await;
@@ -319,8 +324,7 @@ async fn hold_streams(peers: usize) {
 
 /// Opens `strangers` connections without the cluster secret, from many addresses, and `peers` connections with the
 /// secret. The victim refuses most of them.
-async fn open_many_connections(strangers: u32, peers: usize) {
-    let honest = Honest::start(Trust::Everybody).await;
+async fn open_many_connections(honest: Honest, strangers: u32, peers: usize) {
     let mut hostile = Vec::new();
     for _ in 0..peers {
         hostile.push(
@@ -358,21 +362,23 @@ async fn open_many_connections(strangers: u32, peers: usize) {
 
 #[tokio::test]
 async fn a_thousand_connections() {
-    open_many_connections(1000, 2).await;
+    open_many_connections(Honest::start(Trust::Everybody).await, 1000, 2).await;
 }
 
 #[tokio::test]
 #[ignore = "soak"]
 async fn ten_thousand_connections() {
-    open_many_connections(9976, 24).await;
+    open_many_connections(Honest::start(Trust::Everybody).await, 9976, 24).await;
 }
 
-/// With this many members, the victim's gossip no longer goes directly to the other honest peer. The members
-/// forward it on this test's one thread, so pings arrive in time only in a release build that has the machine to itself.
+/// With this many members, the victim's gossip no longer goes directly to the other honest peer.
 #[tokio::test]
 #[ignore = "soak"]
 async fn a_crowd_of_members() {
-    open_many_connections(0, 120).await;
+    // The members forward each ping some 3,000 times, all on this test's one thread. It cannot do that every two seconds.
+    let default_interval = [("CLUSTER_MONITORPINGINTERVAL", "15s")];
+    let honest = Honest::start_with(Trust::Everybody, &default_interval).await;
+    open_many_connections(honest, 0, 120).await;
 }
 
 #[tokio::test]

@@ -1,8 +1,9 @@
 //! Handles connections that open, close or fail.
 
 use super::Worker;
-use crate::host::{link_error::LinkError, relay::relay_of, socket_counters::Received};
+use crate::host::relay::relay_of;
 use cluster_core::{Multiaddr, PeerId, ports::swarm::PeerEvent};
+use cluster_transport::{LinkError, Received};
 use libp2p::{
     core::ConnectedPoint,
     swarm::{ConnectionId, DialError, ListenError},

@@ -7,11 +7,11 @@ use super::{
 use crate::host::{
     address_book::{LAST_RANK, MAX_ADDRESSES},
     dnsaddr::{DomainError, PeerAddresses},
-    link_error::LinkError,
     relay::relay_of,
     routing::{self, without_peer},
 };
 use cluster_core::{Multiaddr, PeerId, ports::swarm::ConnectError};
+use cluster_transport::LinkError;
 use libp2p::{
     kad::{GetClosestPeersError, QueryId, QueryResult},
     multiaddr::Protocol,

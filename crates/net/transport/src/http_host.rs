@@ -6,21 +6,20 @@
     reason = "`derive(NetworkBehaviour)` handles the events of behaviours that have none"
 )]
 
-use super::{
-    behaviour::MAX_PER_PEER,
-    counters::SwarmCounters,
-    error::SwarmError,
+use crate::{
+    layers::{self, EncryptionError, MAX_PER_PEER, TransportParts},
     link_error::LinkError,
     secrets::Secrets,
-    streams::{InboundStreams, Opened, Streams},
-    transport,
 };
-use crate::open_streams::{BoxedStream, OpenError};
 use cluster_core::{ClusterSecret, Multiaddr, PeerId, keyring::Keyring, ports::BoxFuture};
+use cluster_net_common::{
+    open_streams::{BoxedStream, OpenError},
+    streams::{InboundStreams, Opened, Streams},
+};
 use cluster_runtime::{OnEnd, Tasks};
 use futures_util::StreamExt;
 use libp2p::{
-    StreamProtocol, connection_limits, identify,
+    StreamProtocol, Transport, connection_limits, identify,
     identity::Keypair,
     ping, relay,
     swarm::{
@@ -39,7 +38,7 @@ use std::{
 use tokio::sync::{mpsc, oneshot};
 
 /// The protocol; each stream carries one HTTP/1.1 connection.
-pub const HTTP_PROTOCOL: StreamProtocol = StreamProtocol::new("/libp2p-http");
+const HTTP_PROTOCOL: StreamProtocol = StreamProtocol::new("/libp2p-http");
 
 const PROTOCOLS: &[StreamProtocol] = &[HTTP_PROTOCOL];
 
@@ -67,6 +66,22 @@ pub struct HttpHostConfig {
     pub secret: Option<ClusterSecret>,
     /// Where to listen. Empty for a host that only opens streams.
     pub listen: Vec<Multiaddr>,
+}
+
+/// Why the host did not start.
+#[derive(Debug, thiserror::Error)]
+pub enum HttpHostError {
+    /// The host cannot listen on its address.
+    #[error("cannot listen on {address}: {cause}; check api.restapi.libp2p_listen_multiaddress")]
+    Listen {
+        /// The address.
+        address: Multiaddr,
+        /// The underlying error message.
+        cause: String,
+    },
+    /// The transport cannot be set up.
+    #[error(transparent)]
+    Encryption(#[from] EncryptionError),
 }
 
 /// A running host. It stops when the task group that it was started in stops.
@@ -131,12 +146,16 @@ impl InboundStreams for ToServer {
 }
 
 impl HttpHost {
-    /// Starts a host that serves [`HTTP_PROTOCOL`] by passing each inbound stream to `take`. Streams that `take`
+    /// Starts a host that serves HTTP by passing each inbound stream to `take`. Streams that `take`
     /// refuses are dropped. Returns once the host is listening.
     ///
     /// # Errors
     /// When the host cannot listen on an address. The error says on which.
-    pub async fn serve(config: HttpHostConfig, take: TakeStream, tasks: &Tasks) -> Result<Self, SwarmError> {
+    pub async fn serve(
+        config: HttpHostConfig,
+        take: TakeStream,
+        tasks: &Tasks,
+    ) -> Result<Self, HttpHostError> {
         Self::start(config, Arc::new(ToServer(take)), tasks).await
     }
 
@@ -144,7 +163,7 @@ impl HttpHost {
     ///
     /// # Errors
     /// When the transport cannot be set up.
-    pub async fn client(secret: Option<ClusterSecret>) -> Result<Self, SwarmError> {
+    pub async fn client(secret: Option<ClusterSecret>) -> Result<Self, HttpHostError> {
         let config = HttpHostConfig { keypair: Keypair::generate_ed25519(), secret, listen: Vec::new() };
         Self::start(config, Arc::new(NoInbound), &Tasks::new()).await
     }
@@ -153,15 +172,22 @@ impl HttpHost {
         config: HttpHostConfig,
         inbound: Arc<dyn InboundStreams>,
         tasks: &Tasks,
-    ) -> BoxFuture<'_, Result<Self, SwarmError>> {
+    ) -> BoxFuture<'_, Result<Self, HttpHostError>> {
         // Not an `async fn`: that would be compiled, with much of libp2p, again in each crate that calls it.
         Box::pin(async move {
             let HttpHostConfig { keypair, secret, listen } = config;
-            let counters: Arc<SwarmCounters> = Arc::default();
+
             let id = keypair.public().to_peer_id();
             let (circuits, relay_client) = relay::client::new(id);
             let secrets = secret.map(|secret| Secrets::new(Arc::new(Keyring::fixed(secret))));
-            let transport = transport::build(circuits, &keypair, secrets, DIAL_LIMIT, counters.clone())?;
+            let transport = layers::build(TransportParts {
+                circuits: circuits.map(|circuit, _| Box::pin(circuit) as BoxedStream).boxed(),
+                keypair: &keypair,
+                secrets,
+                dial_timeout: DIAL_LIMIT,
+                sockets: Arc::default(),
+                all_streams: Arc::default(),
+            })?;
             let limits = connection_limits::ConnectionLimits::default()
                 .with_max_established_per_peer(Some(MAX_PER_PEER))
                 .with_max_established_incoming(Some(MAX_CONNECTIONS))
@@ -170,14 +196,14 @@ impl HttpHost {
                 identify::Config::new("/ipfs/0.1.0".to_owned(), keypair.public()).with_cache_size(0);
             let behaviour = HttpBehaviour {
                 limits: connection_limits::Behaviour::new(limits),
-                streams: Streams::new(inbound, counters),
+                streams: Streams::new(inbound, Arc::new(())),
                 identify: identify::Behaviour::new(identify),
                 ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_EVERY)),
                 relay_client,
             };
             let settings = Config::with_tokio_executor();
             let mut swarm = libp2p::Swarm::new(transport, behaviour, id, settings);
-            let failed = |address: &Multiaddr, cause: String| SwarmError::ListenHttp {
+            let failed = |address: &Multiaddr, cause: String| HttpHostError::Listen {
                 address: address.clone(),
                 cause,
             };
@@ -227,7 +253,11 @@ impl HttpHost {
         Ok(self.open_one_of(peer, address, PROTOCOLS).await?.1)
     }
 
-    pub(crate) async fn open_one_of(
+    /// Opens a stream with the first of `protocols` that `peer` speaks.
+    ///
+    /// # Errors
+    /// As for [`Self::open`].
+    pub async fn open_one_of(
         &self,
         peer: PeerId,
         address: Multiaddr,
@@ -241,12 +271,13 @@ impl HttpHost {
         answer.await.map_err(|_| OpenError::Stopping)?
     }
 
-    pub(crate) fn id(&self) -> PeerId {
+    /// Returns the ID of this host.
+    pub fn id(&self) -> PeerId {
         self.id
     }
 
     /// Returns whether a handshake has ever succeeded.
-    pub(crate) fn has_connected(&self) -> bool {
+    pub fn has_connected(&self) -> bool {
         self.has_connected.load(Relaxed)
     }
 }

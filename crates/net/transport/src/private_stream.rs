@@ -3,6 +3,9 @@
 //!
 //! libp2p's `pnet` does the same, but cannot use another cipher than its own, which is slower: see [`cluster_xsalsa20`].
 
+#[cfg(test)]
+mod recorded;
+
 use super::header_check::HEADER;
 use cluster_core::{ClusterSecret, secret::Fingerprint};
 use cluster_xsalsa20::{NONCE_SIZE, XSalsa20};
@@ -25,7 +28,7 @@ const LARGE_READ: usize = 8 << 10;
 const READ_AHEAD: usize = 64 << 10;
 
 /// A stream that encrypts what is written, and decrypts what is read.
-pub(super) struct PrivateStream<S> {
+pub(crate) struct PrivateStream<S> {
     socket: S,
     reading: XSalsa20,
     writing: XSalsa20,
@@ -37,7 +40,7 @@ pub(super) struct PrivateStream<S> {
     /// The part of `ahead` with decrypted bytes that the caller has not read yet.
     unread: Range<usize>,
     /// Keeps the secret of this connection [known](super::secrets::Secrets::register).
-    pub(super) registration: Option<Arc<Fingerprint>>,
+    pub(crate) registration: Option<Arc<Fingerprint>>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> PrivateStream<S> {
@@ -47,7 +50,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> PrivateStream<S> {
     ///
     /// # Errors
     /// When the connection breaks.
-    pub(super) async fn open(mut socket: S, secrets: &[ClusterSecret]) -> io::Result<(Self, &ClusterSecret)> {
+    pub(crate) async fn open(mut socket: S, secrets: &[ClusterSecret]) -> io::Result<(Self, &ClusterSecret)> {
         let own: [u8; NONCE_SIZE] = rand::random();
         let mut other = [0; NONCE_SIZE];
         let mut first = vec![0; if secrets.len() > 1 { HEADER.len() } else { 0 }];

@@ -1,6 +1,6 @@
 //! TCP that resolves host names anew at each dial.
 
-use super::{names, own_port::OwnPortTcp, routing};
+use cluster_net_common::{addresses::is_dns, names, own_port::OwnPortTcp};
 use libp2p::{
     Multiaddr, Transport,
     core::transport::{DialOpts, ListenerId, TransportError, TransportEvent},
@@ -15,7 +15,7 @@ use std::{
 
 /// A TCP transport that creates a new DNS resolver for each dial to a host name, to pick up changes in the system's DNS
 /// configuration.
-pub(super) struct NamedTcp {
+pub(crate) struct NamedTcp {
     tcp: SharedTcp,
     /// The transport used for listening, and for dialling addresses that need no DNS lookup.
     plain: Resolving,
@@ -51,7 +51,7 @@ impl Transport for NamedTcp {
         address: Multiaddr,
         options: DialOpts,
     ) -> Result<Self::Dial, TransportError<Self::Error>> {
-        if !routing::is_dns(&address) {
+        if !is_dns(&address) {
             return self.plain.dial(address, options);
         }
         let (config, settings) = names::settings();
@@ -69,7 +69,7 @@ impl Transport for NamedTcp {
 /// The TCP transport underneath all the per-dial DNS transports. It is shared so that every dial can reuse its
 /// listening port.
 #[derive(Clone, Default)]
-pub(super) struct SharedTcp(Arc<Mutex<OwnPortTcp>>);
+pub(crate) struct SharedTcp(Arc<Mutex<OwnPortTcp>>);
 
 impl Transport for SharedTcp {
     type Output = <OwnPortTcp as Transport>::Output;

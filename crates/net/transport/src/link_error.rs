@@ -7,11 +7,11 @@ use std::{fmt::Display, io, time::Duration};
 /// connecting.
 ///
 /// Without this limit, a peer with a secret and one without would wait for each other for ever.
-pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A connection failure, classified by the stage at which it occurred.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum LinkError {
+pub enum LinkError {
     /// Nobody answered at the address.
     #[error("{0}")]
     Unreachable(String),
@@ -40,7 +40,7 @@ pub(super) enum LinkError {
 
 impl LinkError {
     /// Extracts the `LinkError` wrapped in a libp2p transport error, if there is one.
-    pub(super) fn of(error: &TransportError<io::Error>) -> Option<&Self> {
+    pub fn of(error: &TransportError<io::Error>) -> Option<&Self> {
         match error {
             TransportError::Other(error) => error.get_ref()?.downcast_ref(),
             TransportError::MultiaddrNotSupported(_) => None,
@@ -48,26 +48,26 @@ impl LinkError {
     }
 
     /// Returns whether something has answered, but did not complete the handshake.
-    pub(super) fn is_of_handshake(&self) -> bool {
+    pub fn is_of_handshake(&self) -> bool {
         matches!(self, Self::OtherSecret | Self::ReplacedSecret(_) | Self::HandshakeFailed(_) | Self::Silent)
     }
 
     /// Returns whether another secret might do. A Go peer just hangs up on a wrong one.
-    pub(super) fn may_be_secret(&self) -> bool {
+    pub fn may_be_secret(&self) -> bool {
         matches!(self, Self::OtherSecret | Self::HandshakeFailed(_))
     }
 
-    pub(super) fn unreachable(error: impl Display) -> Self {
+    pub(crate) fn unreachable(error: impl Display) -> Self {
         Self::Unreachable(error.to_string())
     }
 
-    pub(super) fn handshake_failed(error: impl Display) -> Self {
+    pub(crate) fn handshake_failed(error: impl Display) -> Self {
         Self::HandshakeFailed(error.to_string())
     }
 
     /// Classifies an error in the nonce exchange that starts a private-network connection. An inbound connection that
     /// closes at this stage is treated as a health-check probe.
-    pub(super) fn from_nonce_exchange(error: io::Error, inbound: bool) -> Self {
+    pub(crate) fn from_nonce_exchange(error: io::Error, inbound: bool) -> Self {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
         if inbound && matches!(error.kind(), UnexpectedEof | ConnectionReset | BrokenPipe) {
             return Self::Probe;

@@ -1,17 +1,20 @@
 //! The transport, layer by layer (internals/wire-protocol.md#connections).
 
 use super::{
-    counters::SwarmCounters,
-    error::SwarmError,
     header_check::{self, HeaderCheck},
     link_error::{HANDSHAKE_TIMEOUT, LinkError},
-    multiplexer::Multiplexer,
     named_tcp::NamedTcp,
     private_stream::PrivateStream,
     secrets::Secrets,
+    socket_counters::SocketCounters,
 };
 use cluster_core::PeerId;
-use cluster_net_common::addresses::split;
+use cluster_net_common::{
+    addresses::split,
+    counted_streams::{ByteCounter, CountedMuxer},
+    multiplexer::Multiplexer,
+    open_streams::BoxedStream,
+};
 use futures_util::{
     future::Either,
     io::{AsyncRead, AsyncWrite},
@@ -34,6 +37,30 @@ use libp2p::{
 };
 use std::{fmt::Display, sync::Arc, time::Duration};
 
+/// Limit on the connections to one peer. Usually there is one, or two if both peers dialled at the same time.
+pub const MAX_PER_PEER: u32 = 8;
+
+/// What a transport is built from.
+pub struct TransportParts<'a> {
+    /// Makes connections through relays.
+    pub circuits: Boxed<BoxedStream>,
+    /// The identity of the host.
+    pub keypair: &'a Keypair,
+    /// The secrets of the private network, if the host is in one.
+    pub secrets: Option<Arc<Secrets>>,
+    /// How long connecting to one address may take.
+    pub dial_timeout: Duration,
+    /// Counts the bytes of each socket.
+    pub sockets: Arc<SocketCounters>,
+    /// Counts the bytes of all streams together.
+    pub all_streams: Arc<ByteCounter>,
+}
+
+/// The host's key cannot sign the key that encrypts its connections.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot set up encryption: {0}")]
+pub struct EncryptionError(#[from] noise::Error);
+
 /// Builds the base for direct connections: WebSocket and TCP. Host names are resolved by the TCP layer below WebSocket,
 /// because WebSocket itself needs the name to check certificates.
 fn direct() -> impl Transport<
@@ -47,25 +74,14 @@ fn direct() -> impl Transport<
     websocket::Config::new(NamedTcp::default()).or_transport(NamedTcp::default())
 }
 
-/// Builds the transport: direct connections and `circuits`, with the cluster secret, encryption and multiplexing.
-pub(super) fn build<T>(
-    circuits: T,
-    keypair: &Keypair,
-    secrets: Option<Arc<Secrets>>,
-    dial_timeout: Duration,
-    counters: Arc<SwarmCounters>,
-) -> Result<Boxed<(PeerId, StreamMuxerBox)>, SwarmError>
-where
-    T: Transport + Send + Unpin + 'static,
-    T::Output: AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    T::Error: Display + Send + Sync + 'static,
-    T::Dial: Send,
-    T::ListenerUpgrade: Send,
-{
-    let security = noise::Config::new(keypair)
-        .map_err(|error| SwarmError::Setup { part: "encryption", cause: error.to_string() })?;
+/// Builds the transport: direct connections and circuits, with the cluster secret, encryption and multiplexing.
+///
+/// # Errors
+/// When the key cannot sign.
+pub fn build(parts: TransportParts<'_>) -> Result<Boxed<(PeerId, StreamMuxerBox)>, EncryptionError> {
+    let TransportParts { circuits, keypair, secrets, dial_timeout, sockets, all_streams } = parts;
+    let security = noise::Config::new(keypair)?;
     let admission = secrets.clone();
-    let below_noise = counters.clone();
     let base = circuits.or_transport(direct()).map_err(LinkError::unreachable);
 
     let secured = TransportTimeout::new(base, dial_timeout)
@@ -86,11 +102,14 @@ where
             Ok(Either::Left(stream))
         })
         .map_err(Layered::into_inner)
-        .map(move |stream, end| HeaderCheck::new(below_noise.sockets.count(stream, end.get_remote_address())))
+        .map(move |stream, end| HeaderCheck::new(sockets.count(stream, end.get_remote_address())))
         .upgrade(Version::V1)
         .authenticate(security)
         .multiplex(Multiplexer::ROOMY)
-        .map(move |(peer, muxer), _| counters.bandwidth.count_connection(peer, StreamMuxerBox::new(muxer)))
+        .map(move |(peer, muxer), _| {
+            let counted = CountedMuxer::new(StreamMuxerBox::new(muxer), all_streams);
+            (peer, StreamMuxerBox::new(counted))
+        })
         .map_err(|error| match error {
             Layered::Left(Layered::Left(link)) => link,
             other if header_check::has_failed(&other) => LinkError::OtherSecret,

@@ -11,8 +11,9 @@ use std::{
 /// Peers beyond these are dialled with the current secret.
 const MAX_DIALLED: usize = 4096;
 
+/// The secrets that a host accepts, and which of them each connection uses.
 #[derive(Debug)]
-pub(super) struct Secrets {
+pub struct Secrets {
     keyring: Arc<Keyring>,
     /// The secret of the last dial of each peer, and whether that has failed.
     dialled: Mutex<HashMap<PeerId, (Fingerprint, bool)>>,
@@ -21,23 +22,24 @@ pub(super) struct Secrets {
 }
 
 impl Secrets {
-    pub(super) fn new(keyring: Arc<Keyring>) -> Arc<Self> {
+    /// Follows the changes of `keyring`.
+    pub fn new(keyring: Arc<Keyring>) -> Arc<Self> {
         Arc::new(Self { keyring, dialled: Mutex::default(), open: Mutex::default() })
     }
 
-    pub(super) fn accepted(&self) -> Vec<ClusterSecret> {
+    pub(crate) fn accepted(&self) -> Vec<ClusterSecret> {
         self.keyring.accepted()
     }
 
     /// Lists the secrets that `peer` may have, the current one first.
-    pub(super) fn candidates(&self, peer: &PeerId) -> Vec<ClusterSecret> {
+    pub fn candidates(&self, peer: &PeerId) -> Vec<ClusterSecret> {
         let mut secrets = self.accepted();
         secrets.retain(|secret| self.keyring.admits(secret.fingerprint(), peer));
         secrets
     }
 
     /// A dialler speaks first, and so must pick one: that of its last dial, or the next one if that has failed.
-    pub(super) fn for_dial(&self, peer: Option<PeerId>) -> ClusterSecret {
+    pub(crate) fn for_dial(&self, peer: Option<PeerId>) -> ClusterSecret {
         let mut secrets = peer.iter().flat_map(|peer| self.candidates(peer)).collect::<Vec<_>>();
         let Some(peer) = peer.filter(|_| secrets.len() > 1) else {
             return secrets.pop().unwrap_or_else(|| self.keyring.current());
@@ -53,12 +55,13 @@ impl Secrets {
         secret
     }
 
-    pub(super) fn on_handshake_failed(&self, peer: PeerId) {
+    /// Makes the next dial of `peer` try another secret.
+    pub fn on_handshake_failed(&self, peer: PeerId) {
         self.dialled.lock().entry(peer).and_modify(|(_, has_failed)| *has_failed = true);
     }
 
     /// Notes the secret of a socket for as long as the result lives.
-    pub(super) fn register(&self, remote: &Multiaddr, secret: &ClusterSecret) -> Arc<Fingerprint> {
+    pub(crate) fn register(&self, remote: &Multiaddr, secret: &ClusterSecret) -> Arc<Fingerprint> {
         let mut open = self.open.lock();
         let secret = Arc::new(secret.fingerprint());
         open.retain(|(_, secret)| secret.strong_count() > 0);
@@ -67,7 +70,7 @@ impl Secrets {
     }
 
     /// Lists the secrets of the sockets to `remote`, oldest first.
-    pub(super) fn used_at(&self, remote: &Multiaddr) -> Vec<Fingerprint> {
+    pub fn used_at(&self, remote: &Multiaddr) -> Vec<Fingerprint> {
         let open = self.open.lock();
         open.iter()
             .filter(|(at, _)| at == remote)
@@ -76,11 +79,12 @@ impl Secrets {
     }
 
     /// Returns whether `peer` may use the sockets to `remote`. If there are several, each must pass.
-    pub(super) fn admits(&self, remote: &Multiaddr, peer: &PeerId) -> bool {
+    pub fn admits(&self, remote: &Multiaddr, peer: &PeerId) -> bool {
         self.used_at(remote).into_iter().all(|secret| self.keyring.admits(secret, peer))
     }
 
-    pub(super) fn current(&self) -> Fingerprint {
+    /// Returns the fingerprint of the current secret.
+    pub fn current(&self) -> Fingerprint {
         self.keyring.current().fingerprint()
     }
 }

@@ -9,14 +9,14 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-pub(super) const HEADER: &[u8] = b"\x13/multistream/1.0.0\n";
+pub(crate) const HEADER: &[u8] = b"\x13/multistream/1.0.0\n";
 
 #[derive(Debug, thiserror::Error)]
 #[error("the first bytes are not the header of multistream-select")]
 struct WrongHeader;
 
 /// Returns whether a [`HeaderCheck`] has caused `error`.
-pub(super) fn has_failed(error: &(dyn Error + 'static)) -> bool {
+pub(crate) fn has_failed(error: &(dyn Error + 'static)) -> bool {
     let mut chain = std::iter::successors(Some(error), |&error| error.source());
     chain.any(|error| {
         error.downcast_ref().and_then(io::Error::get_ref).is_some_and(|inner| inner.is::<WrongHeader>())
@@ -24,14 +24,14 @@ pub(super) fn has_failed(error: &(dyn Error + 'static)) -> bool {
 }
 
 /// A stream whose reads fail unless they begin with the header.
-pub(super) struct HeaderCheck<S> {
+pub(crate) struct HeaderCheck<S> {
     stream: S,
     /// The part of the header that has not been read yet.
     expected: &'static [u8],
 }
 
 impl<S> HeaderCheck<S> {
-    pub(super) fn new(stream: S) -> Self {
+    pub(crate) fn new(stream: S) -> Self {
         Self { stream, expected: HEADER }
     }
 }
