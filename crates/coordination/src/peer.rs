@@ -158,7 +158,6 @@ impl Peer {
             pinset: pinset.clone(),
             consensus: deps.consensus.clone(),
             metrics: deps.metrics.clone(),
-            allocate_by: config.allocate_by,
             copies: CompleteCopies::new(roster.clone(), confirmer.clone()),
             hand_overs: Default::default(),
             batches: config.sync.batches,
@@ -382,7 +381,6 @@ impl Peer {
             duplicate_ids: duplicate_ids.clone(),
             members: deps.members.clone(),
             confirmer: confirmer.clone(),
-            metrics: deps.metrics.clone(),
             informers: deps.informers.clone(),
             progress: Default::default(),
         });

@@ -11,6 +11,7 @@ pub(crate) mod metrics_board;
 pub(crate) mod peer_query;
 pub(crate) mod peer_states;
 pub(crate) mod ping_value;
+mod placing;
 mod releases;
 pub(crate) mod routes;
 mod shut_out;
@@ -57,6 +58,7 @@ pub(crate) struct Roster {
     pub(crate) local: PeerId,
     pub(crate) is_follower: bool,
     pub(crate) place_on: PlaceOn,
+    allocate_by: Vec<String>,
     /// Whether the consensus is Raft, which keeps a list of members.
     pub(crate) is_raft: bool,
     pub(crate) takedowns: cluster_core::takedown::Takedowns,
@@ -107,6 +109,7 @@ impl Roster {
             local: config.id,
             is_follower: config.follower,
             place_on: config.place_on,
+            allocate_by: config.allocate_by.clone(),
             is_raft: deps.members.is_some(),
             takedowns: deps.names.takedowns.clone(),
             consensus: deps.consensus.clone(),

@@ -5,7 +5,6 @@
 //! arguments. The state machines read the store through a port, and return what the caller must do.
 
 pub mod access;
-pub mod allocation;
 pub mod backoff;
 pub mod backup;
 pub mod byte_size;
@@ -36,6 +35,7 @@ pub mod pasted;
 pub mod peer_state;
 pub mod pin;
 pub mod pinset;
+pub mod placement;
 pub mod planner;
 pub mod ports;
 pub mod rate_limit;

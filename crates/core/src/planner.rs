@@ -9,8 +9,10 @@ mod census;
 mod config;
 mod engine;
 mod liveness;
+mod pin_copies;
 mod progress;
-mod spaces;
+mod replacement;
+
 mod step;
 mod sweep;
 
@@ -20,6 +22,6 @@ pub use config::PlannerConfig;
 pub use engine::{Planner, Repair};
 pub use liveness::{Candidacy, Role, Seen, Situation};
 pub use progress::{Obstacle, Progress, Stuck};
-pub use spaces::{PeerSpace, PeerSpaces};
-pub use step::{CopyState, PinCopies};
+
+pub use pin_copies::{CopyState, PinCopies};
 pub use sweep::{PageRequest, Source};

@@ -1,7 +1,7 @@
 //! The peers that get the blocks of an upload or of a shard.
 
 use crate::roster::Roster;
-use cluster_core::PeerId;
+use cluster_core::{PeerId, placement::Occasion};
 
 /// The peers chosen to receive an upload's blocks and to pin it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,12 +29,13 @@ impl Destinations {
         let departing = roster.departing();
         let may_hold = roster.may_hold();
         self.spares.retain(|peer| !departing.contains(peer) && may_hold(peer));
-        let place = self
-            .spares
-            .iter()
-            .position(|peer| responding.contains(peer) && !roster.state(peer).is_stalled())?;
-        let allocation = self.allocations.iter_mut().find(|peer| **peer == lost)?;
-        *allocation = self.spares.remove(place);
-        Some(*allocation)
+        let responds = |peer: &PeerId| responding.contains(peer) && !roster.state(peer).is_stalled();
+        let usable = self.spares.iter().copied().filter(responds).collect();
+        let staying = Vec::from_iter(self.allocations.iter().copied().filter(|peer| *peer != lost));
+        let spare =
+            *roster.order_for_claim(usable, Occasion { staying: &staying, ..Occasion::default() }).first()?;
+        *self.allocations.iter_mut().find(|peer| **peer == lost)? = spare;
+        self.spares.retain(|peer| *peer != spare);
+        Some(spare)
     }
 }

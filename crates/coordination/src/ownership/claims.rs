@@ -91,7 +91,8 @@ impl ClaimService {
     async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
         self.tables.prepare_for_claims().await?;
         if operation.kind.pin().is_none_or(|pin| !pin.is_everywhere()) {
-            operation.ranked_candidates.extend(self.candidates());
+            let staying = self.staying_holders(&operation).await?;
+            operation.ranked_candidates.extend(self.roster.candidates_for_claim(&staying));
         }
         let mut is_fetched = false;
         if let OperationKind::Claim(change) = &mut operation.kind {
@@ -123,11 +124,15 @@ impl ClaimService {
         }
     }
 
-    /// Go peers come last: they know no claims, and so drop their copy when another Go peer unpins it.
-    pub(crate) fn candidates(&self) -> Vec<PeerId> {
-        let mut peers = self.pin_service.candidates(&[], &[]);
-        peers.sort_by_cached_key(|peer| self.roster.is_go_peer(peer));
-        peers
+    /// Lists the peers that come before the candidates when `operation` is applied, so that these can be spread around them.
+    async fn staying_holders(&self, operation: &Operation) -> Result<Vec<PeerId>, ApiError> {
+        // Without sites, the order does not depend on them, and each claim saves a read of the store.
+        if !self.roster.tags_of(&self.roster.running()).differ() {
+            return Ok(Vec::new());
+        }
+        let current = self.pinset.pin_of(operation.kind.key()).await?;
+        let pins = current.iter().map(|(pin, _)| pin).chain(operation.kind.pin());
+        Ok(pins.flat_map(|pin| &pin.allocations).chain(&operation.ranked_candidates).copied().collect())
     }
 
     /// Returns the newest rules that all members of Raft know.

@@ -34,7 +34,6 @@ pub struct PinService {
     pub(crate) pinset: Arc<PinsetReader>,
     pub(crate) consensus: Arc<dyn Consensus>,
     pub(crate) metrics: MetricsBoard,
-    pub(crate) allocate_by: Vec<String>,
     pub(crate) copies: Arc<CompleteCopies>,
     pub(crate) hand_overs: HandOvers,
     /// Whether `batching` holds changes back.

@@ -19,7 +19,7 @@ mod survey;
 pub use health_watch::HealthWatch;
 
 use crate::{
-    DuplicateIdDetector, Informers, MetricsBoard, NameService, PinService, Sharding, SyncStatus, Tables,
+    DuplicateIdDetector, Informers, NameService, PinService, Sharding, SyncStatus, Tables,
     membership::Decommission, operator::disks::DiskService, ownership::mfs::MfsService,
     pins::copy_confirmer::CopyConfirmer, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus,
 };
@@ -57,7 +57,6 @@ pub struct RepairService {
     /// The list of members; `None` with the Merkle-CRDT.
     pub(crate) members: Option<Arc<dyn Members>>,
     pub(crate) confirmer: CopyConfirmer,
-    pub(crate) metrics: MetricsBoard,
     pub(crate) informers: Informers,
     /// The work of this peer's planner, as of its last round.
     pub(crate) progress: Mutex<Progress>,

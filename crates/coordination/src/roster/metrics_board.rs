@@ -4,11 +4,11 @@
 use crate::{PeerReport, PingValue};
 use cluster_core::{
     Metric, PeerId, UnixMillis,
-    allocation::{self, Placement},
     clocks::Clock,
     metric::{PING, UnixNanos},
     monitor::{MetricRefusal, Monitor, MonitorCounts, Taken},
     peer_state::Ping,
+    placement,
     ports::{PeerSet, health_api::Alert, swarm::Verdict},
 };
 use cluster_runtime::{now, round, steady_now};
@@ -234,10 +234,10 @@ impl MetricsBoard {
 
     /// Ranks the candidates for allocating a pin, best first, using the metrics named in `allocate_by`. Skips peers for
     /// which `admit` returns false.
-    pub fn rank(
+    pub(super) fn rank(
         &self,
         allocate_by: &[String],
-        placement: Placement<'_>,
+        named: &[PeerId],
         admit: impl Fn(&PeerId) -> bool,
     ) -> Vec<PeerId> {
         let now = now();
@@ -245,7 +245,17 @@ impl MetricsBoard {
         let metrics: Vec<Vec<Metric>> =
             allocate_by.iter().map(|name| state.monitor.for_ranking(name, now)).collect();
         drop(state);
-        allocation::rank(&metrics, placement, admit)
+        placement::by_metrics(&metrics, named, admit)
+    }
+
+    /// Returns the values of the tags that `peer` has sent last, even if they have expired. A tag after another kind of metric does
+    /// not count, because that metric has already put each peer into a group of its own.
+    pub(super) fn tags(&self, allocate_by: &[String], peer: &PeerId) -> Vec<String> {
+        let state = self.state.lock();
+        let tags = allocate_by
+            .iter()
+            .map_while(|name| state.monitor.last(name, peer).filter(|metric| metric.partitionable));
+        tags.map(|tag| tag.value.clone()).collect()
     }
 
     /// Returns named counters of the metrics that were refused, had an excessive TTL capped, or arrived already
@@ -402,9 +412,9 @@ mod tests {
             });
         }
         let by = ["freespace".to_owned()];
-        let all = Placement::default();
+        let all = &[];
         assert_eq!(board.rank(&by, all, |_| true), [c, b, a]);
-        assert_eq!(board.rank(&by, Placement { blacklist: &[c], ..all }, |peer| *peer != a), [b]);
+        assert_eq!(board.rank(&by, all, |peer| *peer == b), [b]);
         let both = ["tag:group".to_owned(), "freespace".to_owned()];
         assert_eq!(board.rank(&both, all, |_| true), []);
 

@@ -26,7 +26,7 @@ impl Attendance {
     /// Take it before the room is measured. Otherwise a peer that returns in between is neither counted nor missed.
     pub(crate) fn take(sharding: Arc<Sharding>) -> Self {
         let roster = &sharding.roster;
-        let candidates = sharding.claims.candidates();
+        let candidates = roster.eligible(&[]);
         let mut present = sharding.usable_peers();
         present.retain(|peer| candidates.contains(peer));
 

@@ -5,6 +5,7 @@ use crate::delivery::{Delivery, Destinations, spare_copies::Received};
 use cluster_core::{
     Cid, PeerId, PinKey,
     claims::usage,
+    placement::Occasion,
     ports::{
         cluster_api::ApiError,
         content::{ContentBlock, UploadMessage},
@@ -89,7 +90,8 @@ impl Builder {
             self.measure().await?;
         }
         let choose = |this: &mut Self, size: u64| {
-            this.rooms.choose(&this.sharding, &this.record.options, (size, preferred))
+            let occasion = Occasion { have_blocks: preferred, ..Occasion::default() };
+            this.rooms.choose(&this.sharding, &this.record.options, size, occasion)
         };
         let least = *sizes.start();
         let mut size = *sizes.end();

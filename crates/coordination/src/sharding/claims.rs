@@ -10,6 +10,7 @@ use cluster_core::{
     Cid, PeerId, Pin, PinKey,
     claims::{Admission, Claim},
     pinset::{read, removed},
+    placement::Occasion,
     ports::{cluster_api::ApiError, consensus::Precondition},
     shards::{Part, Record},
 };
@@ -54,7 +55,12 @@ impl Sharding {
                 let mut holders = pin.map(|pin| pin.allocations).unwrap_or_default();
                 holders.retain(self.roster.may_hold());
                 if usize::try_from(record.options.replication.max).is_ok_and(|max| holders.len() < max)
-                    && let Ok(chosen) = rooms.choose(self, &record.options, (part.size, &holders))
+                    && let Ok(chosen) = rooms.choose(
+                        self,
+                        &record.options,
+                        part.size,
+                        Occasion { staying: &holders, ..Occasion::default() },
+                    )
                 {
                     holders
                         .extend(Vec::from_iter(chosen.allocations.iter().filter(|it| !holders.contains(it))));

@@ -8,6 +8,7 @@ use cluster_core::{
     byte_size::ByteSize,
     claims::{self, Action, Owner},
     pinset::plan::check_precondition,
+    placement::Occasion,
     ports::{
         BoxFuture, ConsistencyApi, PinApi, ShardApi,
         cluster_api::{Answer, ApiError, IpfsPath, Pages, PinRequest},
@@ -399,8 +400,10 @@ impl Sharding {
         }
         let held_by = |peer: &PeerId| held.get(peer).copied().unwrap_or(0);
         peers.retain(|peer| rooms.free_on(peer).saturating_add(held_by(peer)) >= size);
-        peers
-            .sort_by_key(|peer| (!options.user_allocations.contains(peer), std::cmp::Reverse(held_by(peer))));
+        // Those that hold the most shards have the least to fetch.
+        peers.sort_by_key(|peer| std::cmp::Reverse(held_by(peer)));
+        let mut peers =
+            self.roster.order(peers, Occasion { named: &options.user_allocations, ..Occasion::default() });
         if peers.len() < min {
             let size = ByteSize::readable(size, size);
             let cause = format!(

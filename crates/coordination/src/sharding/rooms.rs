@@ -5,6 +5,7 @@ use crate::{delivery::Destinations, roster::upload_query::UploadQuery};
 use cluster_core::{
     PeerId, PinOptions, ReplicationPolicy,
     byte_size::ByteSize,
+    placement::Occasion,
     ports::{
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
@@ -52,7 +53,7 @@ impl Sharding {
         let ask = |peer: PeerId| async move {
             Some((peer, timeout(ANSWER_LIMIT, self.roster.calls(peer).repo_stat()).await.ok()?.ok()?))
         };
-        let candidates = self.claims.candidates().into_iter().filter(|peer| usable.contains(peer));
+        let candidates = self.roster.eligible(&[]).into_iter().filter(|peer| usable.contains(peer));
         for (peer, repo) in join_all(candidates.map(ask)).await.into_iter().flatten() {
             rooms.free.insert(peer, repo.storage_max.saturating_sub(repo.repo_size));
             rooms.smallest = rooms.smallest.into_iter().chain([repo.storage_max]).min();
@@ -115,12 +116,13 @@ impl Rooms {
         peers.iter().for_each(|peer| _ = self.free.entry(*peer).and_modify(|free| *free += bytes));
     }
 
-    /// Chooses the holders of a shard, and takes their room. Those that have its blocks are `preferred`, and need none.
+    /// Chooses the holders of a shard, and takes their room. Those that stay or have its blocks need none.
     pub(super) fn choose(
         &mut self,
         sharding: &Sharding,
         options: &PinOptions,
-        (size, preferred): (u64, &[PeerId]),
+        size: u64,
+        occasion: Occasion<'_>,
     ) -> Result<Destinations, ApiError> {
         let roster = &sharding.roster;
         let service = &sharding.claims.pin_service;
@@ -133,16 +135,16 @@ impl Rooms {
             let spares = Vec::new();
             return Ok(Destinations { receivers, allocations: all, everywhere: true, wanted: 1, spares });
         };
-        let mut ranked = service.candidates(&options.user_allocations, &[]);
-        ranked.extend(Vec::from_iter(preferred.iter().filter(|peer| !ranked.contains(peer))));
-        ranked.retain(|peer| usable.contains(peer));
-        let available = ranked.len();
-        ranked.retain(|peer| preferred.contains(peer) || self.fits(peer, size));
-        let is_named = |peer: &PeerId| options.user_allocations.contains(peer);
-        ranked
-            .sort_by_cached_key(|peer| (roster.is_go_peer(peer), !is_named(peer), !preferred.contains(peer)));
+        let need_no_room = [occasion.staying, occasion.have_blocks].concat();
+        let mut peers = roster.eligible(&options.user_allocations);
+        peers.extend(Vec::from_iter(need_no_room.iter().filter(|peer| !peers.contains(peer))));
+        peers.retain(|peer| usable.contains(peer));
+        let available = peers.len();
+        peers.retain(|peer| need_no_room.contains(peer) || self.fits(peer, size));
+        let mut ranked =
+            roster.order_for_claim(peers, Occasion { named: &options.user_allocations, ..occasion });
         // A Go peer cannot be asked for blocks, so a shard on Go peers alone could not be read.
-        if ranked.len() < min || ranked.first().is_some_and(|peer| roster.is_go_peer(peer)) {
+        if ranked.len() < min || ranked.iter().take(max).all(|peer| roster.is_go_peer(peer)) {
             if usable.len() < min {
                 return Err(rejected(Rejection::NotEnoughPeers { needed: min, wanted: max, available }));
             }
@@ -156,7 +158,7 @@ impl Rooms {
             );
         }
         let spares = ranked.split_off(max.min(ranked.len()));
-        for peer in ranked.iter().filter(|peer| !preferred.contains(peer)) {
+        for peer in ranked.iter().filter(|peer| !need_no_room.contains(peer)) {
             self.free.entry(*peer).and_modify(|free| *free = free.saturating_sub(size));
         }
         service.metrics.allocate(&ranked, size);

@@ -14,9 +14,8 @@ use super::{Action, Claim, Rules, index::staged_claims, plain_pin::PlainPin};
 use crate::{
     PeerId, Pin, PinKey, ReplicationFactors, UnixMillis,
     pinset::{
-        Staged,
+        Staged, holders,
         mutation::Before,
-        placement,
         plan::{Planned, check_precondition, plan},
         stored_pin,
     },
@@ -137,7 +136,7 @@ fn take_steps(writer: &WriterState<'_>, operation: &Operation) -> Result<Decided
         draft.end_automatically(|claim| claim.pin.is_expired_at(writer.expiry_time), None);
     }
 
-    let place = |pin| placement::of_derived(pin, writer.current_pin(), draft.requested.as_ref(), operation);
+    let place = |pin| holders::of_derived(pin, writer.current_pin(), draft.requested.as_ref(), operation);
     let pin = draft.derive_pin(has_all_claims).map(place).transpose()?;
     let former_row = draft.delete_operators_row_unless_shared(pin.as_ref());
     let rows = draft.rows(&stored_claims)?;

@@ -1,7 +1,7 @@
 //! Validates an operation against the pinset and computes the resulting pin (reference/behaviour.md#taking-in-a-pin).
 
 use super::staged::Staged;
-use super::{placement, stored_pin};
+use super::{holders, stored_pin};
 use crate::{
     Pin, PinDepth, PinKey, PinKind, PinMode, ReplicationFactors, UnixMillis,
     ports::{
@@ -113,7 +113,7 @@ fn plan_pin(
         set_times(&mut pin, current, now);
     }
     pin.keep_lineage_of(current);
-    put(placement::of_requested(pin, current, operation)?)
+    put(holders::of_requested(pin, current, operation)?)
 }
 
 /// Checks whether `pin` may replace `current`. Some of these checks involve only `pin`, but to match Go IPFS Cluster

@@ -3,8 +3,8 @@
 //! The peers give in turn, the fullest first. A copy moves only from above the mean fill to below it, so none moves back.
 //! The fills are read once and then kept up to date here, because Kubo reports no less before it collects garbage.
 
-use super::{PeerSpaces, PinCopies};
-use crate::{PeerId, Pin, PinKey, pinset::holder_sets::HolderSet};
+use super::PinCopies;
+use crate::{PeerId, Pin, PinKey, pinset::holder_sets::HolderSet, placement::PeerSpaces};
 use std::collections::BTreeMap;
 
 /// A fill that differs from the mean by less than this part of it is even enough.
@@ -38,10 +38,12 @@ pub struct Balance {
 impl Balance {
     /// Begins a rebalance among those `spaces` that know their fill, and for which `stays` is true.
     pub fn new(spaces: PeerSpaces, stays: impl Fn(&PeerId) -> bool) -> Self {
-        let able =
-            spaces.0.iter().filter(|(peer, space)| stays(peer) && space.may_confirm && space.capacity > 0);
+        let able = spaces
+            .peers
+            .iter()
+            .filter(|(peer, space)| stays(peer) && space.may_confirm && space.capacity > 0);
         let held = able.filter_map(|(peer, space)| Some((*peer, space.held?))).collect();
-        let deepest = spaces.0.values().map(|space| space.tags.len()).max().unwrap_or(0);
+        let deepest = spaces.tags.depth();
         let passes_at = |depth| [true, true, false].map(|may_cross| Pass { depth, may_cross });
         let passes = (0..=deepest).rev().flat_map(passes_at).collect();
         let mut balance = Self { spaces, held, passes, givers: Vec::new(), after: None };
@@ -91,7 +93,7 @@ impl Balance {
 
     /// Lists the peers that share the first `depth` tags of `peer`.
     fn neighbours(&self, peer: &PeerId, depth: usize) -> Vec<PeerId> {
-        let tags = |peer| self.spaces.0[peer].tags.iter().take(depth);
+        let tags = |peer| self.spaces.tags.of(peer).iter().take(depth);
         self.held.keys().filter(|other| tags(*other).eq(tags(peer))).copied().collect()
     }
 
@@ -126,14 +128,13 @@ impl Balance {
         let giver = self.givers.last().filter(|giver| !pin.named.contains(giver))?;
         let set = HolderSet::of(pin).filter(|set| !set.is_irregular() && set.peers.contains(giver))?;
         let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
-        let crowding = |peer: &PeerId| self.spaces.crowding(&self.spaces.0[peer], &others);
-        let as_it_is = crowding(giver);
+        let keeps_spread = |taker: &PeerId| self.spaces.tags.is_as_far(taker, giver, &others);
         let pass = self.passes.last()?;
         let neighbours = self.neighbours(giver, pass.depth);
-        let allowed = Vec::from_iter(neighbours.iter().copied().filter(|peer| crowding(peer) <= as_it_is));
+        let allowed = Vec::from_iter(neighbours.iter().copied().filter(keeps_spread));
         // If the two means differ, a peer that goes beyond either may have to undo that in a later pass.
         let means = [self.mean(&neighbours), self.mean(&allowed)];
-        let share = |peer| size_on(peer) as f64 / self.spaces.0[peer].capacity as f64;
+        let share = |peer| size_on(peer) as f64 / self.spaces.peers[peer].capacity as f64;
         let suits = |taker, mean: f64| {
             let given = self.fill(giver) - share(giver);
             let taken = self.fill(taker) + share(taker);
@@ -157,11 +158,11 @@ impl Balance {
     }
 
     fn mean(&self, pool: &[PeerId]) -> f64 {
-        let capacity: f64 = pool.iter().map(|peer| self.spaces.0[peer].capacity as f64).sum();
+        let capacity: f64 = pool.iter().map(|peer| self.spaces.peers[peer].capacity as f64).sum();
         pool.iter().map(|peer| self.held[peer] as f64).sum::<f64>() / capacity
     }
 
     fn fill(&self, peer: &PeerId) -> f64 {
-        self.held[peer] as f64 / self.spaces.0[peer].capacity as f64
+        self.held[peer] as f64 / self.spaces.peers[peer].capacity as f64
     }
 }

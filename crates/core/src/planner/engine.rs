@@ -2,13 +2,14 @@
 //! [`Planner::on_moving`], and [`Planner::on_page`] if a page is wanted. It submits the repairs that these return.
 
 use super::{
-    Balance, Candidacy, Obstacle, PageRequest, PeerSpaces, PinCopies, PlannerConfig, Progress, Role,
-    Situation, Source,
+    Balance, Candidacy, Obstacle, PageRequest, PinCopies, PlannerConfig, Progress, Role, Situation, Source,
     liveness::{FailureDetector, Liveness, LivenessOfPeers},
     step::{Rule, Step},
     sweep::Sweep,
 };
-use crate::{Backoff, PeerId, Pin, PinKey, UnixMillis, pinset::holder_sets::HolderSet};
+use crate::{
+    Backoff, PeerId, Pin, PinKey, UnixMillis, pinset::holder_sets::HolderSet, placement::PeerSpaces,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

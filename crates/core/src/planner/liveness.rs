@@ -106,7 +106,7 @@ impl Liveness {
 
 /// Which peers are up, silent or lost.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct LivenessOfPeers(BTreeMap<PeerId, Liveness>);
+pub(super) struct LivenessOfPeers(pub(super) BTreeMap<PeerId, Liveness>);
 
 impl LivenessOfPeers {
     pub(super) fn of(&self, peer: &PeerId) -> Liveness {

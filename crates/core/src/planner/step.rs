@@ -4,57 +4,13 @@
 //! that are fit to hold the pin. A replacement is appended, so it drops out by itself if the old holder returns.
 
 use super::{
-    Obstacle, PeerSpace, PeerSpaces,
+    CopyState, Obstacle, PinCopies,
     liveness::{Liveness, LivenessOfPeers},
 };
-use crate::{PeerId, Pin, pinset::holder_sets::HolderSet};
-use std::collections::BTreeMap;
+use crate::{PeerId, pinset::holder_sets::HolderSet, placement::PeerSpaces};
 
 /// A peer that has failed this often to fetch what another peer has is replaced.
 const ATTEMPTS: u32 = 5;
-
-/// How far a peer is with its copy.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CopyState {
-    /// It has pinned the content.
-    Complete,
-    /// It fetches the content, or has queued that.
-    Fetching,
-    /// The content does not fit.
-    NoRoom,
-    /// It could not get the content, or cannot repair its damaged copy.
-    NotFetched {
-        /// How often it has tried.
-        attempts: u32,
-    },
-}
-
-/// A pin, and what its running holders say about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PinCopies {
-    /// The pin.
-    pub pin: Pin,
-    /// The state of each copy. A peer is missing if it did not answer, does not know of the pin yet, or has another error.
-    /// If no holder's copy is complete, the complete copies on other peers are here too.
-    pub copies: BTreeMap<PeerId, CopyState>,
-    /// Size of the content in bytes; 0 if nobody knows it.
-    pub size: u64,
-    /// For the peers that share some of its blocks with other pins: the bytes that a new copy would add, or that giving up
-    /// the copy would free.
-    pub unshared: BTreeMap<PeerId, u64>,
-}
-
-impl PinCopies {
-    /// Returns the space that a copy takes on `peer`, beside its other pins.
-    pub fn size_on(&self, peer: &PeerId) -> u64 {
-        self.unshared.get(peer).map_or(self.size, |bytes| self.size.min(*bytes))
-    }
-
-    /// Returns whether `peer` has said that its copy is complete.
-    pub fn is_complete_on(&self, peer: &PeerId) -> bool {
-        self.copies.get(peer) == Some(&CopyState::Complete)
-    }
-}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Step {
@@ -81,165 +37,130 @@ pub(super) struct Rule<'a> {
     pub(super) is_moving: bool,
 }
 
+/// One pin, with its holders divided into those that keep it and those that go.
+pub(super) struct Case<'a> {
+    pub(super) rule: &'a Rule<'a>,
+    pub(super) found: &'a PinCopies,
+    /// The minimum replication factor.
+    pub(super) min: usize,
+    /// The maximum replication factor.
+    pub(super) max: usize,
+    pub(super) keepers: Vec<PeerId>,
+    /// The other holders: they are lost, leaving, unfit, or beyond the maximum.
+    pub(super) going: Vec<PeerId>,
+    /// How many holders are [unfit](Rule::is_unfit).
+    pub(super) unfit: usize,
+}
+
 impl Rule<'_> {
     pub(super) fn next_step(&self, found: &PinCopies) -> Step {
-        let Some(HolderSet { min, max, .. }) = HolderSet::of(&found.pin) else { return Step::Rest };
-        let liveness = |peer| self.liveness.of(peer);
-        let copy = |peer| found.copies.get(peer).copied();
-        let has_source = found.copies.keys().any(|peer| found.is_complete_on(peer));
-        let is_unfit = |peer| match copy(peer) {
-            Some(CopyState::NoRoom) => true,
-            Some(CopyState::NotFetched { attempts }) if has_source && attempts >= ATTEMPTS => true,
-            Some(CopyState::Fetching | CopyState::NotFetched { .. }) => self.reaches_no_source(found, peer),
-            _ => false,
-        };
-        let mut keepers = Vec::new();
-        let mut others = Vec::new();
-        for peer in &found.pin.allocations {
-            if !keepers.contains(peer) && !others.contains(peer) {
-                let keeps = keepers.len() < max && liveness(peer).keeps_pins() && !is_unfit(peer);
-                if keeps { &mut keepers } else { &mut others }.push(*peer);
-            }
-        }
-        let unfit = found.pin.allocations.iter().filter(|peer| is_unfit(peer)).count();
-        let has_part_at_most = |peer| match copy(peer) {
-            Some(CopyState::Fetching) => liveness(peer) == Liveness::Leaving { is_up: true },
-            state => matches!(state, Some(CopyState::NotFetched { .. })),
-        };
-        // Then nobody waits for a complete copy. The release rule keeps what they have, and the keepers fetch what there is.
-        let others_are_no_source = !has_source && !others.is_empty() && others.iter().all(has_part_at_most);
-        if others_are_no_source && keepers.len() == max {
-            return Step::Narrow(keepers);
-        }
+        let Some(set) = HolderSet::of(&found.pin) else { return Step::Rest };
+        let case = self.divide_holders(found, &set);
+        case.drop_partial_copies()
+            .or_else(|| case.rescue())
+            .or_else(|| case.replace_holders())
+            .or_else(|| case.wait_for_keepers())
+            .unwrap_or_else(|| case.let_holders_go())
+    }
 
-        let comes_from_outside = unfit > 0 || !found.pin.options.origins.is_empty();
-        let is_lost = |peer: &PeerId| self.liveness.of(peer) == Liveness::Lost;
-        if !has_source
-            && !comes_from_outside
-            && others.iter().any(is_lost)
-            && let Some(step) = self.rescue(found, &keepers, max)
-        {
-            return step;
-        }
-        if keepers.len() < max && (!others.is_empty() || (keepers.len() < min && self.heals)) {
-            // Each peer that tries keeps what it got. So content that fits nowhere must not go round the whole cluster.
-            let fresh = if unfit > max { Vec::new() } else { self.choose(found, &keepers, &others, max) };
-            if !has_source && !comes_from_outside {
-                let may_swap = others_are_no_source && keepers.len() + fresh.len() >= min;
-                return if may_swap {
-                    Step::Narrow([keepers, fresh].concat())
-                } else {
-                    Step::Stuck(Obstacle::NoSource)
-                };
+    fn divide_holders<'a>(&'a self, found: &'a PinCopies, set: &HolderSet) -> Case<'a> {
+        let mut case = Case {
+            rule: self,
+            found,
+            min: set.min,
+            max: set.max,
+            keepers: Vec::new(),
+            going: Vec::new(),
+            unfit: 0,
+        };
+        for peer in &found.pin.allocations {
+            // An import may list a peer twice.
+            if case.keepers.contains(peer) || case.going.contains(peer) {
+                continue;
             }
-            if !fresh.is_empty() {
-                return Step::Widen(fresh);
-            }
-            // Narrowing now would leave the pin with fewer copies for good.
-            let mut away = self.liveness.away(|peer| self.spaces.0.contains_key(peer));
-            if self.heals && away.any(|peer| !found.pin.allocations.contains(peer)) {
-                return Step::Stuck(Obstacle::HolderAway);
-            }
-            // A copy in flight may bring most of the blocks, and then this one fits beside it.
-            let may_fit = |(peer, space): (&PeerId, &PeerSpace)| {
-                space.may_share(found.size) && space.takes_pins && !found.pin.allocations.contains(peer)
-            };
-            if self.is_moving && keepers.len() >= min && unfit == 0 && self.spaces.0.iter().any(may_fit) {
-                return Step::Stuck(Obstacle::NoRoom);
+            let is_unfit = self.is_unfit(found, peer);
+            case.unfit += usize::from(is_unfit);
+            if case.keepers.len() < set.max && self.liveness.of(peer).keeps_pins() && !is_unfit {
+                case.keepers.push(*peer);
+            } else {
+                case.going.push(*peer);
             }
         }
-        self.wait_or_narrow(found, keepers, &others, (min, max))
+        case
+    }
+
+    /// Returns whether `peer` will not get a complete copy, however long it tries.
+    fn is_unfit(&self, found: &PinCopies, peer: &PeerId) -> bool {
+        match found.copies.get(peer) {
+            Some(CopyState::NoRoom) => true,
+            Some(CopyState::NotFetched { attempts }) if found.has_source() && *attempts >= ATTEMPTS => true,
+            Some(CopyState::Fetching | CopyState::NotFetched { .. }) => self.reaches_no_source(found, peer),
+            Some(CopyState::Complete) | None => false,
+        }
     }
 
     /// Returns whether there are complete copies, but all on peers that `peer` cannot call.
-    fn reaches_no_source(&self, found: &PinCopies, peer: &PeerId) -> bool {
-        let mut sources = found.copies.keys().filter(|source| found.is_complete_on(source)).peekable();
-        let space = self.spaces.0.get(peer).filter(|_| sources.peek().is_some());
-        space.is_some_and(|space| sources.all(|source| space.cut_off_from.contains(source)))
+    pub(super) fn reaches_no_source(&self, found: &PinCopies, peer: &PeerId) -> bool {
+        let Some(space) = self.spaces.peers.get(peer) else { return false };
+        found.has_source() && found.sources().all(|source| space.cut_off_from.contains(source))
+    }
+}
+
+impl Case<'_> {
+    pub(super) fn liveness(&self, peer: &PeerId) -> Liveness {
+        self.rule.liveness.of(peer)
     }
 
-    /// One peer tries. Once it has the content, that is a source like any other.
-    fn rescue(&self, found: &PinCopies, keepers: &[PeerId], max: usize) -> Option<Step> {
-        let can_try = |peer: &PeerId, space: &PeerSpace| {
-            space.fetches_outside && self.liveness.of(peer) == Liveness::Staying
+    /// Returns whether no copy is complete, and the holders that go are known to have at most a part.
+    pub(super) fn only_partial_copies_go(&self) -> bool {
+        let has_part_at_most = |peer| match self.found.copies.get(peer) {
+            Some(CopyState::Fetching) => self.liveness(peer) == Liveness::Leaving { is_up: true },
+            state => matches!(state, Some(CopyState::NotFetched { .. })),
         };
-        if let Some(peer) =
-            keepers.iter().find(|peer| self.spaces.0.get(peer).is_some_and(|space| can_try(peer, space)))
-        {
-            let has_failed = matches!(found.copies.get(peer), Some(CopyState::NotFetched { .. }));
-            return Some(if has_failed { Step::Stuck(Obstacle::NoSource) } else { Step::Rescue(*peer) });
-        }
-        // The lost holder is dropped on this peer's word.
-        let admit = |peer: &PeerId, space: &PeerSpace| {
-            can_try(peer, space)
-                && space.may_confirm
-                && self.spaces.can_take(peer, &found.pin.allocations, found.size_on(peer))
-        };
-        self.spaces.choose(keepers, found, admit).filter(|_| keepers.len() < max).map(Step::Rescue)
+        !self.found.has_source() && !self.going.is_empty() && self.going.iter().all(has_part_at_most)
     }
 
-    fn choose(&self, found: &PinCopies, keepers: &[PeerId], others: &[PeerId], max: usize) -> Vec<PeerId> {
-        // A peer that gives up its copy does so only on the word of peers that may confirm.
-        let must_confirm =
-            others.iter().filter_map(|peer| self.spaces.0.get(peer)).any(|space| space.may_confirm);
-        let has_surplus = |peer: &&PeerId| {
-            !found.pin.allocations.contains(peer)
-                && self.liveness.of(peer) == Liveness::Staying
-                && self.spaces.0.get(peer).is_some_and(|space| space.may_confirm)
-        };
-        let mut staying = keepers.to_vec();
-        // These need neither room nor a transfer.
-        staying.extend(found.copies.keys().filter(has_surplus).take(max - keepers.len()));
-        while staying.len() < max {
-            let holders = [&staying, others].concat();
-            let admit = |peer: &PeerId, space: &PeerSpace| {
-                self.liveness.of(peer) == Liveness::Staying
-                    && (space.may_confirm || !must_confirm)
-                    && self.spaces.can_take(peer, &holders, found.size_on(peer))
-            };
-            let has_path =
-                |peer: &PeerId, space: &PeerSpace| admit(peer, space) && !self.reaches_no_source(found, peer);
-            // Two Kubos may have a path that their peers lack.
-            let any = || self.spaces.choose(&staying, found, admit);
-            let Some(peer) = self.spaces.choose(&staying, found, has_path).or_else(any) else { break };
-            staying.push(peer);
-        }
-        staying.split_off(keepers.len())
+    /// Nobody waits for a copy that cannot become complete. The release rule keeps the parts, and the keepers fetch what there is.
+    fn drop_partial_copies(&self) -> Option<Step> {
+        (self.only_partial_copies_go() && self.keepers.len() == self.max)
+            .then(|| Step::Narrow(self.keepers.clone()))
     }
 
-    fn wait_or_narrow(
-        &self,
-        found: &PinCopies,
-        keepers: Vec<PeerId>,
-        others: &[PeerId],
-        (min, max): (usize, usize),
-    ) -> Step {
-        let liveness = |peer: &PeerId| self.liveness.of(peer);
-        let running = Vec::from_iter(keepers.iter().copied().filter(|peer| liveness(peer).is_up()));
-        let lacking = Vec::from_iter(running.iter().copied().filter(|peer| !found.is_complete_on(peer)));
-        if lacking.iter().any(|peer| found.copies.get(peer) == Some(&CopyState::Fetching)) {
-            return Step::Wait(lacking);
+    /// No holder goes before all running keepers have a complete copy.
+    fn wait_for_keepers(&self) -> Option<Step> {
+        let lacks_copy = |peer: &PeerId| self.liveness(peer).is_up() && !self.found.is_complete_on(peer);
+        let lacking = Vec::from_iter(self.keepers.iter().copied().filter(lacks_copy));
+        if lacking.iter().any(|peer| self.found.copies.get(peer) == Some(&CopyState::Fetching)) {
+            return Some(Step::Wait(lacking));
         }
-        if !lacking.is_empty() {
-            return Step::Stuck(Obstacle::HolderFails);
-        }
-        if keepers.len() < min && (self.heals || !others.is_empty()) {
+        (!lacking.is_empty()).then_some(Step::Stuck(Obstacle::HolderFails))
+    }
+
+    /// Takes the pin from the holders that go, if the keepers can do without them.
+    fn let_holders_go(&self) -> Step {
+        if self.keepers.len() < self.min && (self.rule.heals || !self.going.is_empty()) {
             return Step::Stuck(Obstacle::NoRoom);
         }
-        if others.is_empty() {
+        if self.going.is_empty() {
             return Step::Rest;
         }
-        let stands_in = |peer| liveness(peer) == Liveness::Staying && found.is_complete_on(peer);
-        if running.len() < min || (running.len() < keepers.len() && others.iter().any(stands_in)) {
+        if self.awaits_silent_keeper() {
             return Step::Stuck(Obstacle::HolderAway);
         }
         // A holder that nobody replaces stays: it may yet return, or find room.
-        let unreplaced = others.iter().filter(|peer| !matches!(liveness(peer), Liveness::Leaving { .. }));
-        let unreplaced = Vec::from_iter(unreplaced.take(max - keepers.len()).copied());
-        if unreplaced.len() == others.len() {
-            Step::Rest
-        } else {
-            Step::Narrow([keepers, unreplaced].concat())
+        let may_stay =
+            self.going.iter().filter(|peer| !matches!(self.liveness(peer), Liveness::Leaving { .. }));
+        let unreplaced = Vec::from_iter(may_stay.take(self.max - self.keepers.len()).copied());
+        if unreplaced.len() == self.going.len() {
+            return Step::Rest;
         }
+        Step::Narrow([self.keepers.as_slice(), &unreplaced].concat())
+    }
+
+    /// Returns whether the running keepers are too few, or a holder that is to go stands in for a silent one.
+    fn awaits_silent_keeper(&self) -> bool {
+        let running = self.keepers.iter().filter(|peer| self.liveness(peer).is_up()).count();
+        let stands_in = |peer| self.liveness(peer) == Liveness::Staying && self.found.is_complete_on(peer);
+        running < self.min || (running < self.keepers.len() && self.going.iter().any(stands_in))
     }
 }

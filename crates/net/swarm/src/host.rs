@@ -26,7 +26,6 @@ mod routing;
 mod shared;
 mod start;
 mod topic_alarm;
-
 #[cfg(test)]
 mod vectors;
 mod worker;
@@ -40,7 +39,6 @@ pub use error::SwarmError;
 pub use gossip::heads_topic;
 pub use handle::Host;
 pub(crate) use handle::STOP_LIMIT;
-
 pub use parts::HostParts;
 pub(crate) use protocols::{CONTENT_PROTOCOLS, STREAM_PROTOCOLS_WITH_RAFT};
 pub use protocols::{

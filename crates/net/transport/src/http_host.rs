@@ -176,7 +176,6 @@ impl HttpHost {
         // Not an `async fn`: that would be compiled, with much of libp2p, again in each crate that calls it.
         Box::pin(async move {
             let HttpHostConfig { keypair, secret, listen } = config;
-
             let id = keypair.public().to_peer_id();
             let (circuits, relay_client) = relay::client::new(id);
             let secrets = secret.map(|secret| Secrets::new(Arc::new(Keyring::fixed(secret))));

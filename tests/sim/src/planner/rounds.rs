@@ -9,9 +9,8 @@ use cluster_core::{
     Pin, PinKey,
     peer_state::{PeerState, Ping},
     pinset::holder_sets::HolderSet,
-    planner::{
-        CopyState, PageRequest, PeerSpace, PeerSpaces, PinCopies, Repair, Role, Seen, Situation, Source,
-    },
+    placement::{PeerSpace, PeerSpaces, PeerTags},
+    planner::{CopyState, PageRequest, PinCopies, Repair, Role, Seen, Situation, Source},
 };
 use std::collections::BTreeSet;
 
@@ -116,7 +115,6 @@ impl World {
                     cut_off_from: Vec::new(),
                     fetches_outside: false,
                     daemon: self.ids[other],
-                    tags: peer.region.iter().map(u64::to_string).collect(),
                     capacity: peer.capacity,
                     free: peer.capacity.saturating_sub(peer.used),
                     held: Some(peer.copies.difference(&peer.surplus).map(|pin| self.pins[*pin].size).sum()),
@@ -127,7 +125,12 @@ impl World {
                 (self.ids[other], space)
             },
         );
-        PeerSpaces(spaces.collect())
+        PeerSpaces { peers: spaces.collect(), tags: self.tags() }
+    }
+
+    fn tags(&self) -> PeerTags {
+        let regions = self.peers.iter().map(|peer| peer.region.iter().map(u64::to_string).collect());
+        self.ids.iter().copied().zip(regions).collect()
     }
 
     fn pin(&self, me: usize, pin: usize) -> Pin {

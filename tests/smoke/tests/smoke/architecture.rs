@@ -2,6 +2,8 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
     process::Command,
 };
 
@@ -197,6 +199,39 @@ fn core_depends_on_no_runtime_network_or_engine() {
     assert!(reached.len() > 5);
     for id in reached {
         assert!(!NOT_BELOW_CORE.contains(&names[id]), "crate core depends on {}", names[id]);
+    }
+}
+
+/// Code that ranked peers by itself would soon disagree with the planner about where copies belong.
+#[test]
+fn only_placement_ranks_peers_for_pins() {
+    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crates");
+    let rules = [
+        // What peers are ranked by.
+        (".crowding(", "core/src/placement"),
+        (".weight", "core/src/placement/by_metrics core/src/monitor roster/informers"),
+        (".partitionable", "core/src/placement/by_metrics roster/metrics_board.rs roster/informers"),
+        // The ways in.
+        ("by_metrics(", "core/src/placement roster/metrics_board.rs"),
+        ("least_full_first(", "core/src/placement core/src/planner"),
+        ("placement::order(", "core/src/planner roster/placing.rs"),
+    ];
+    let mut paths = vec![crates.join("core/src"), crates.join("coordination/src")];
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+            continue;
+        }
+        let text = fs::read_to_string(&path).unwrap();
+        let code = text.split("#[cfg(test)]").next().unwrap();
+        let name = path.to_str().unwrap();
+        for (call, allowed) in rules {
+            let is_allowed = allowed.split(' ').any(|place| name.contains(place));
+            assert!(
+                is_allowed || !code.contains(call),
+                "{name} has `{call}`: ask `placement::order` instead"
+            );
+        }
     }
 }
 

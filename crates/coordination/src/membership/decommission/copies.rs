@@ -10,6 +10,7 @@ use crate::{
 use cluster_core::{
     PeerId, Pin, PinKind, PinKindFilter, TrackerStatus,
     pinset::tracker_row::is_complete_surplus,
+    placement::Occasion,
     ports::{
         PinsetApi,
         cluster_api::{ApiError, GlobalPinStatus, PinStatusOnPeer},
@@ -202,12 +203,15 @@ impl Decommission {
         let failed = Vec::from_iter(failed.map(|on_peer| on_peer.peer));
         let staying = self.roster.staying();
         let others = staying.iter().filter(|peer| !pin.is_remote_for(peer) && !failed.contains(peer));
-        let lacking = pin.options.replication.needed().saturating_sub(others.count());
+        let others = Vec::from_iter(others.copied());
+        let lacking = pin.options.replication.needed().saturating_sub(others.len());
         if lacking == 0 {
             return Ok(true);
         }
-        let mut fresh = self.pin_service.candidates(&[], &pin.allocations);
-        fresh.retain(|peer| staying.contains(peer));
+        let mut fresh = self.roster.eligible(&pin.named);
+        fresh.retain(|peer| staying.contains(peer) && !pin.allocations.contains(peer));
+        let fresh =
+            self.roster.order(fresh, Occasion { staying: &others, named: &pin.named, ..Occasion::default() });
         let Some(fresh) = fresh.get(..lacking).filter(|_| !pin.is_everywhere()) else {
             // The operator may have removed the cause, and should not have to wait for their backoff.
             for peer in failed {

@@ -5,6 +5,7 @@ use crate::roster::upload_query::UploadQuery;
 use cluster_core::{
     Cid, ErrorKind, PeerId, Pin, PinKey, TrackerStatus,
     claims::{Claim, ClaimId, Owner},
+    placement::Occasion,
     ports::{
         StatusApi,
         cluster_api::{ApiError, Scope},
@@ -119,7 +120,7 @@ impl ClaimService {
     /// Lists the holders of `cid` that can take its successor, of which they have most blocks.
     pub(crate) async fn holders_for_successor(&self, cid: &Cid) -> Result<Vec<PeerId>, ApiError> {
         let pin = self.pinset.pin_of(PinKey::from_cid(cid)).await?;
-        let usable = self.candidates();
+        let usable = self.roster.eligible(&[]);
         Ok(pin
             .into_iter()
             .flat_map(|(pin, _)| pin.allocations)
@@ -145,8 +146,12 @@ impl ClaimService {
             };
             let (kept, absent): (Vec<_>, Vec<_>) =
                 pin.allocations.iter().partition(|peer| living.contains(peer));
-            let mut added = if receivers.is_empty() { self.candidates() } else { receivers.to_vec() };
+            let mut added = if receivers.is_empty() { self.roster.eligible(&[]) } else { receivers.to_vec() };
             added.retain(|peer| running.contains(peer) && !pin.allocations.contains(peer));
+            let mut added = self.roster.order_for_claim(
+                added,
+                Occasion { staying: &kept, named: &pin.named, ..Occasion::default() },
+            );
             added.truncate(needed.saturating_sub(kept.len()));
             if added.is_empty() {
                 break;

@@ -5,6 +5,7 @@ use super::{ClaimService, Details, RECHECKS};
 use cluster_core::{
     Cid, PeerId, Pin, PinKind, PinOptions,
     access::Caller,
+    placement::Occasion,
     ports::{
         ConsistencyApi,
         add_api::{AddRequest, AddedEntry},
@@ -185,7 +186,9 @@ impl ClaimService {
             pin.allocations.clone_from(&root.receivers);
             pin.options.user_allocations.clone_from(&root.asked.options.user_allocations);
         } else {
-            pin.fill_allocations(root.receivers.iter().copied().chain(self.candidates()));
+            let beside_holders = Occasion { staying: &pin.allocations, ..Occasion::default() };
+            pin.fill_allocations(self.roster.order(root.receivers.clone(), beside_holders));
+            pin.fill_allocations(self.roster.candidates_for_claim(&pin.allocations));
         }
     }
 }

@@ -3,9 +3,9 @@
 
 use super::{CHANGED_AT_ONCE, PinService};
 use cluster_core::{
-    PeerId, PinKey,
-    allocation::allocate,
+    PeerId, Pin, PinKey,
     pinset::mutation::peer_prefix,
+    placement::{Occasion, allocate_after_removal},
     ports::{
         cluster_api::ApiError,
         consensus::{Rejection, SubmitError},
@@ -36,7 +36,7 @@ impl PinService {
         }
         if short > 0 {
             tracing::warn!(
-                target: "cluster", %peer, pins = short, senders = self.metric_senders(),
+                target: "cluster", %peer, pins = short, senders = self.roster.metric_senders(),
                 "some pins of a removed peer have too few holders, because no other peer can take them. To take pins, \
                  a peer must report every metric listed in the setting allocate_by"
             );
@@ -52,13 +52,11 @@ impl PinService {
                 return Ok(true);
             };
             pin.allocations.retain(|holder| *holder != peer);
-            let mut candidates = self.candidates(&[], &[peer]);
-            // The other holders stay, even if they have no room for more.
-            let mut full = self.roster.running();
-            full.retain(|holder| pin.allocations.contains(holder) && !candidates.contains(holder));
-            candidates.extend(full.into_iter().filter(self.roster.may_hold()));
+            let candidates = self.candidates_without(peer, &pin);
+            let tags = self.roster.tags_of(candidates.iter().chain(&pin.allocations));
             let policy = pin.options.replication.policy().ok();
-            let enough = policy.and_then(|policy| allocate(policy, &pin.allocations, &candidates).ok());
+            let enough = policy
+                .and_then(|policy| allocate_after_removal(policy, &pin.allocations, &candidates, &tags).ok());
             let has_enough = enough.map(|allocations| pin.allocations = allocations).is_some();
             if pin.allocations.is_empty() {
                 // Too few holders are better than none.
@@ -74,5 +72,18 @@ impl PinService {
             }
         }
         Ok(false)
+    }
+
+    /// Ranks the peers that could hold `pin`, from whose allocations `removed` was taken.
+    fn candidates_without(&self, removed: PeerId, pin: &Pin) -> Vec<PeerId> {
+        let mut peers = self.roster.eligible(&pin.named);
+        peers.retain(|peer| *peer != removed);
+        // The other holders stay, even if they have no room for more.
+        let mut staying = self.roster.running();
+        staying.retain(|holder| pin.allocations.contains(holder));
+        staying.retain(self.roster.may_hold());
+        let full = Vec::from_iter(staying.iter().filter(|holder| !peers.contains(holder)));
+        peers.extend(full);
+        self.roster.order(peers, Occasion { staying: &staying, named: &pin.named, ..Occasion::default() })
     }
 }

@@ -4,12 +4,11 @@
 use super::PinService;
 use cluster_core::{
     Cid, PeerId, Pin, PinOptions,
-    allocation::Placement,
-    peer_state::Reachability,
     pinset::{
         TrackedState,
         counters::{Counter, Counters},
     },
+    placement::Occasion,
     ports::{
         cluster_api::ApiError,
         consensus::{Applied, Operation, Precondition, Rejection, SubmitError},
@@ -18,22 +17,6 @@ use cluster_core::{
 use std::sync::atomic::Ordering::Relaxed;
 
 impl PinService {
-    /// Ranks the peers that could take a new copy, best first (reference/behaviour.md#allocation).
-    pub(crate) fn candidates(&self, wanted: &[PeerId], excluded: &[PeerId]) -> Vec<PeerId> {
-        let blacklist = [excluded, &self.roster.departing()].concat();
-        let mut failing = self.roster.running();
-        failing.retain(|peer| self.roster.has_failing_store(peer));
-        let placement = Placement { priority: wanted, blacklist: &blacklist };
-        let may_hold = self.roster.may_hold();
-        let mut ranked =
-            self.metrics.rank(&self.allocate_by, placement, |peer| may_hold(peer) && !failing.contains(peer));
-        // They stay candidates, so that a short outage fails no pin that needs every peer.
-        ranked.sort_by_cached_key(|peer| {
-            !wanted.contains(peer) && self.roster.state(peer).reachability() == Reachability::Unreachable
-        });
-        ranked
-    }
-
     pub(crate) fn typical_size(&self) -> u64 {
         self.typical_size.load(Relaxed)
     }
@@ -55,7 +38,8 @@ impl PinService {
         let submit = async |operation| {
             consensus.submit(operation).await.inspect_err(|error| self.log_shortage(&request.cid, error))
         };
-        operation.ranked_candidates = self.candidates(&request.options.user_allocations, &[]);
+        let named = &request.options.user_allocations;
+        operation.ranked_candidates = self.roster.candidates(Occasion { named, ..Occasion::default() });
         // Nearly all pins are new. Trying that first saves them a read of the store.
         let may_be_new = matches!(operation.precondition, Precondition::None | Precondition::IfAbsent);
         if may_be_new && operation.request_id.is_none() {
@@ -71,42 +55,58 @@ impl PinService {
             }
         }
         if let Some((current, _)) = self.pinset.pin_of(request.key()).await? {
-            self.rank_holders(&current, &request.options, &mut operation.ranked_candidates).await;
+            operation.ranked_candidates = self.rank_beside_holders(&current, &request.options).await;
         }
         Ok(submit(operation).await?)
     }
 
-    /// Adds the holders of `current` that are to stay to `ranked`, and puts first those that are to go last.
-    async fn rank_holders(&self, current: &Pin, request: &PinOptions, ranked: &mut Vec<PeerId>) {
+    /// Ranks the peers for a pin that exists. A holder that is not among them loses the pin if too few others are left.
+    async fn rank_beside_holders(&self, current: &Pin, request: &PinOptions) -> Vec<PeerId> {
         let named = &request.user_allocations;
         let factors = self.factors(request);
         let mut holders =
             if current.is_everywhere() { self.roster.running() } else { current.allocations.clone() };
         holders.retain(self.roster.may_hold());
-        let unranked = Vec::from_iter(holders.iter().filter(|peer| !ranked.contains(peer)).copied());
+        let mut peers = self.roster.eligible(named);
+        let ineligible = Vec::from_iter(holders.iter().filter(|peer| !peers.contains(peer)).copied());
         let is_wanted = |peer: &PeerId| named.is_empty() || named.contains(peer);
 
         // Pinning again without any change is the way to have silent holders replaced.
-        let is_edited = *request
-            != PinOptions {
-                replication: request.replication,
-                user_allocations: named.clone(),
-                pin_update: request.pin_update,
-                ..current.options.clone()
-            };
-        if is_edited && factors == current.options.replication && holders.iter().all(is_wanted) {
-            return ranked.extend(unranked);
+        let is_edit = changes_other_options(request, &current.options)
+            && factors == current.options.replication
+            && holders.iter().all(is_wanted);
+        if is_edit {
+            peers.extend(ineligible);
+            return self.roster.order(peers, Occasion { staying: &holders, named, ..Occasion::default() });
         }
         let some_must_go = usize::try_from(factors.max).is_ok_and(|max| holders.len() > max);
         let complete =
-            self.copies.complete_among(if some_must_go { &holders } else { &unranked }, current).await;
-        ranked.extend(unranked.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
+            self.copies.complete_among(if some_must_go { &holders } else { &ineligible }, current).await;
+        peers.extend(ineligible.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
+        let (mut counting, others): (Vec<_>, Vec<_>) =
+            peers.into_iter().partition(|peer| holders.contains(peer));
         if some_must_go {
-            // Of the other holders, the earlier ones have had more time to fetch the content.
-            let age = |peer: &PeerId| current.allocations.iter().position(|holder| holder == peer);
-            let rank = |peer: &PeerId| (!complete.contains(peer)).then(|| age(peer).unwrap_or(usize::MAX));
-            ranked.sort_by_key(|peer| (!is_wanted(peer), rank(peer)));
+            counting = self.order_holders(counting, current, named, &complete);
         }
+        let others = self.roster.order(others, Occasion { staying: &counting, named, ..Occasion::default() });
+        [counting, others].concat()
+    }
+
+    /// Sorts the `holders` of `current` so that those come last that should lose the pin.
+    fn order_holders(
+        &self,
+        mut holders: Vec<PeerId>,
+        current: &Pin,
+        named: &[PeerId],
+        complete: &[PeerId],
+    ) -> Vec<PeerId> {
+        let incomplete = Vec::from_iter(holders.iter().copied().filter(|peer| !complete.contains(peer)));
+        // Of these, the earlier ones have had more time to fetch the content.
+        let age = |peer: &PeerId| {
+            current.allocations.iter().position(|holder| holder == peer).unwrap_or(usize::MAX)
+        };
+        holders.sort_by_key(|peer| incomplete.contains(peer).then(|| age(peer)));
+        self.roster.order(holders, Occasion { named, doubtful: &incomplete, ..Occasion::default() })
     }
 
     /// Logs an explanation if `error` means that too few peers were available to allocate the pin. The client's error gives
@@ -114,19 +114,21 @@ impl PinService {
     fn log_shortage(&self, cid: &Cid, error: &SubmitError) {
         if let SubmitError::Rejected(Rejection::NotEnoughPeers { needed, available, .. }) = error {
             tracing::warn!(
-                target: "cluster", %cid, needed, available, senders = self.metric_senders(),
+                target: "cluster", %cid, needed, available, senders = self.roster.metric_senders(),
                 "refused a pin: too few peers are eligible to store it. To be eligible, a peer must report every \
                  metric listed in the setting allocate_by"
             );
         }
     }
+}
 
-    /// Returns diagnostic text listing how many peers broadcast each metric in `allocate_by`.
-    pub(super) fn metric_senders(&self) -> String {
-        let count = |name: &String| match self.metrics.metrics(name).len() {
-            0 => format!("{name}: nobody"),
-            senders => format!("{name}: {senders}"),
-        };
-        self.allocate_by.iter().map(count).collect::<Vec<_>>().join(", ")
-    }
+/// Returns whether `request` differs from the `current` options in more than where the pin goes and comes from.
+fn changes_other_options(request: &PinOptions, current: &PinOptions) -> bool {
+    let unchanged = PinOptions {
+        replication: request.replication,
+        user_allocations: request.user_allocations.clone(),
+        pin_update: request.pin_update,
+        ..current.clone()
+    };
+    *request != unchanged
 }

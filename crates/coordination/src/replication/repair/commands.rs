@@ -59,7 +59,7 @@ impl RepairService {
 
     fn begin_balance(&self, situation: &Situation, answers: &Answers) -> Result<Balance, ApiError> {
         let stays = |peer: &PeerId| situation.peers.get(peer).is_some_and(|seen| !seen.is_leaving);
-        let balance = Balance::new(self.spaces(answers), stays);
+        let balance = Balance::new(self.spaces(situation, answers), stays);
         if balance.held().len() < 2 {
             let cause =
                 "that takes two running, trusted peers that neither drain nor run Go IPFS Cluster".to_owned();
@@ -73,7 +73,7 @@ impl RepairService {
         let (counters, situation, answers) = self.once_measured().await?;
         let mut balance = self.begin_balance(&situation, &answers)?;
         let mut plan = RebalancePlan::default();
-        let spaces = self.spaces(&answers);
+        let spaces = self.spaces(&situation, &answers);
         // Nothing moves, so a later pass would come across the same copies again.
         let hasher = RandomState::new();
         let mut moved = HashSet::new();
@@ -112,7 +112,7 @@ impl RepairService {
             let counters = self.counters().await?;
             let situation = self.situation(&counters);
             let answers = self.ask(&situation, |_| true).await;
-            if !self.spaces(&answers).is_measuring() {
+            if !self.spaces(&situation, &answers).is_measuring() {
                 return Ok((counters, situation, answers));
             }
             tokio::time::sleep(Duration::from_secs(1)).await;

@@ -10,7 +10,8 @@ use crate::{
 use cluster_core::{
     PeerId,
     pinset::{counters::Counter, holder_sets::HolderSet},
-    planner::{PageRequest, PeerSpaces, PinCopies, Situation, Source},
+    placement::PeerSpaces,
+    planner::{PageRequest, PinCopies, Situation, Source},
     ports::{
         cluster_api::ApiError,
         members::MemberChange,
@@ -86,7 +87,7 @@ impl RepairService {
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let answers = self.ask(&situation, |_| true).await;
-        let mut takers = self.spaces(&answers).0;
+        let mut takers = self.spaces(&situation, &answers).peers;
         takers.retain(|other, space| *other != peer && space.takes_pins && space.may_confirm);
         if takers.is_empty() {
             return refuse(
@@ -123,7 +124,11 @@ impl RepairService {
             answers.get(&peer).and_then(|answer| answer.holdings.as_ref()).filter(|_| must_all_move);
         let needed = holdings.map_or(0, Holdings::stored_bytes);
         let free = takers.values().fold(0_u64, |free, space| free.saturating_add(space.free));
-        if free < needed && self.bytes_on_takers(peer, &situation, PeerSpaces(takers)).await? < needed - free
+        if free < needed
+            && self
+                .bytes_on_takers(peer, &situation, PeerSpaces { peers: takers, ..PeerSpaces::default() })
+                .await?
+                < needed - free
         {
             return refuse(format!(
                 "it holds {needed} bytes, and the other peers have room for {free}. Add a peer, or free some space"
@@ -187,7 +192,8 @@ impl RepairService {
         let pins = self.pinset.pins_of(self.page(first).await?.0).await?;
         let mut surveyed = self.ask_holders(pins.into_iter().map(|(pin, _)| pin).collect(), situation).await;
         self.ask_about_sharing(&mut surveyed, &takers, None).await;
-        let shared = |found: &PinCopies| takers.0.keys().map(|taker| found.size - found.size_on(taker)).max();
+        let shared =
+            |found: &PinCopies| takers.peers.keys().map(|taker| found.size - found.size_on(taker)).max();
         Ok(surveyed.iter().filter_map(shared).fold(0, u64::saturating_add))
     }
 

@@ -74,7 +74,7 @@ impl Worker {
         let Some(situation) = self.observe().await? else { return Ok(false) };
         let repairs = self.repairs.clone();
         if self.planner.wants_survey(steady_now()) {
-            let spaces = repairs.spaces_and_paths(&repairs.ask(&situation, |_| true).await).await;
+            let spaces = repairs.spaces_and_paths(&situation).await;
             self.planner.on_survey(steady_now(), spaces, &repairs.counters_and_sets().await?.1);
         }
         let in_flight = self.planner.progress().copies;

@@ -4,7 +4,8 @@ use super::RepairService;
 use crate::roster::inventory_query::{InventoryQuery, Root};
 use cluster_core::{
     PeerId, PinDepth,
-    planner::{PeerSpace, PeerSpaces, PinCopies},
+    placement::{PeerSpace, PeerSpaces},
+    planner::PinCopies,
     ports::content::SMALL_PIN,
 };
 use futures_util::future::join_all;
@@ -31,7 +32,7 @@ impl RepairService {
             };
             (peer, self.measure_on(peer, InventoryQuery::NewBytes, pins, matters).await)
         };
-        let takers = spaces.0.iter().filter(|(_, space)| space.takes_pins && space.held > Some(0));
+        let takers = spaces.peers.iter().filter(|(_, space)| space.takes_pins && space.held > Some(0));
         for (peer, sizes) in join_all(Vec::from_iter(takers.map(|(peer, space)| ask(*peer, space)))).await {
             for (place, bytes) in sizes {
                 surveyed[place].unshared.insert(peer, bytes);
@@ -50,8 +51,11 @@ impl RepairService {
         let mut places = Vec::new();
         let mut roots = Vec::new();
         for (place, found) in surveyed.iter().enumerate() {
-            let has_source = found.copies.keys().any(|peer| found.is_complete_on(peer));
-            if found.size > SMALL_PIN && found.pin.depth != PinDepth::DIRECT && has_source && matters(found) {
+            if found.size > SMALL_PIN
+                && found.pin.depth != PinDepth::DIRECT
+                && found.has_source()
+                && matters(found)
+            {
                 places.push(place);
                 roots.push(Root::of(&found.pin));
             }

@@ -16,7 +16,8 @@ use cluster_core::{
         holder_sets::HolderSet,
         mutation::{IRREGULAR, peer_prefix},
     },
-    planner::{CopyState, PageRequest, PeerSpace, PeerSpaces, PinCopies, Seen, Situation, Source},
+    placement::{PeerSpace, PeerSpaces},
+    planner::{CopyState, PageRequest, PinCopies, Seen, Situation, Source},
     ports::{
         cluster_api::{ApiError, PinStatusOnPeer},
         ipfs_connector::{RepoStat, says_damaged, says_no_room, says_not_fetched},
@@ -173,15 +174,11 @@ impl RepairService {
         self.roster.last_ping(peer).ipfs_id.unwrap_or(*peer)
     }
 
-    pub(super) fn spaces(&self, answers: &Answers) -> PeerSpaces {
-        let candidates = self.pin_service.candidates(&[], &[]);
-        let metrics =
-            Vec::from_iter(self.pin_service.allocate_by.iter().flat_map(|name| self.metrics.metrics(name)));
+    pub(super) fn spaces(&self, situation: &Situation, answers: &Answers) -> PeerSpaces {
+        let eligible = self.roster.eligible(&[]);
         let space = |(peer, Answer { repo, holdings }): (&PeerId, &Answer)| {
-            let tags = metrics.iter().filter(|metric| metric.peer == *peer && metric.partitionable);
             let space = PeerSpace {
                 daemon: self.daemon_of(peer),
-                tags: tags.map(|tag| tag.value.clone()).collect(),
                 capacity: repo.storage_max,
                 free: repo.storage_max.saturating_sub(repo.repo_size),
                 held: holdings.as_ref().map(Holdings::stored_bytes),
@@ -192,18 +189,21 @@ impl RepairService {
                 fetches_outside: self.daemon_of(peer) != *peer
                     || self.roster.last_ping(peer).report.is_some_and(|report| report.has_gateways),
                 cut_off_from: Vec::new(),
-                takes_pins: candidates.contains(peer),
+                takes_pins: eligible.contains(peer),
                 may_confirm: self.roster.may_confirm(peer) && self.roster.may_hold()(peer),
             };
             (*peer, space)
         };
-        PeerSpaces(answers.iter().map(space).collect())
+        PeerSpaces {
+            peers: answers.iter().map(space).collect(),
+            tags: self.roster.tags_of(situation.peers.keys()),
+        }
     }
 
     /// Like [`Self::spaces`], and asks each peer whom it cannot call.
-    pub(super) async fn spaces_and_paths(&self, answers: &Answers) -> PeerSpaces {
-        let mut spaces = self.spaces(answers);
-        let ask = spaces.0.iter_mut().map(|(peer, space)| async move {
+    pub(super) async fn spaces_and_paths(&self, situation: &Situation) -> PeerSpaces {
+        let mut spaces = self.spaces(situation, &self.ask(situation, |_| true).await);
+        let ask = spaces.peers.iter_mut().map(|(peer, space)| async move {
             let routes = self.roster.routes_of(peer).await.into_iter();
             space
                 .cut_off_from
@@ -279,7 +279,7 @@ impl RepairService {
     /// holder check it: Kubo does not notice by itself that it sends a damaged block.
     async fn look_for_sources(&self, surveyed: &mut [PinCopies], situation: &Situation) {
         let is_any = |found: &PinCopies, state: fn(&CopyState) -> bool| found.copies.values().any(state);
-        let orphans = surveyed.iter().filter(|found| !is_any(found, |state| *state == CopyState::Complete));
+        let orphans = surveyed.iter().filter(|found| !found.has_source());
         let orphans = Vec::from_iter(orphans.map(|found| Root::of(&found.pin)));
         let failing = Vec::from_iter(
             surveyed

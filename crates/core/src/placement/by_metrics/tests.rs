@@ -1,4 +1,4 @@
-//! Checks `rank` against a naive implementation that follows its documented order step by step.
+//! Checks `by_metrics` against a naive implementation that follows its documented order step by step.
 
 use super::*;
 use crate::metric::UnixNanos;
@@ -26,7 +26,7 @@ fn peers(n: usize) -> Vec<PeerId> {
 }
 
 fn ranked(metrics: &[Vec<Metric>]) -> Vec<PeerId> {
-    rank(metrics, Placement::default(), |_| true)
+    by_metrics(metrics, &[], |_| true)
 }
 
 fn tags(peers: &[PeerId], values: &[&str]) -> Vec<Metric> {
@@ -64,10 +64,9 @@ fn only_peers_with_all_metrics_count_and_those_left_out_weigh_nothing() {
     let group = tags(&p, &["a", "a", "b", "b", "b"]);
     let free = space(&p[1..], &[10, 20, 30, 1000]);
     assert_eq!(ranked(&[group.clone(), free.clone()]), [p[4], p[1], p[3], p[2]]);
-    let placement = Placement { blacklist: &p[4..], ..Placement::default() };
-    let trusted = |peer: &PeerId| *peer != p[3];
-    // With `p[3]` untrusted and `p[4]` blacklisted, group "b" has 20 bytes free and group "a" has 10.
-    assert_eq!(rank(&[group.clone(), free.clone()], placement, trusted), [p[2], p[1]]);
+    let admit = |peer: &PeerId| p[..3].contains(peer);
+    // Without `p[3]` and `p[4]`, group "b" has 20 bytes free and group "a" has 10.
+    assert_eq!(by_metrics(&[group.clone(), free.clone()], &[], admit), [p[2], p[1]]);
     assert_eq!(ranked(&[group, free, Vec::new()]), []);
     assert_eq!(ranked(&[]), []);
 }
@@ -77,8 +76,7 @@ fn priority_peers_come_first_in_the_balanced_order() {
     let p = peers(4);
     let free = space(&p, &[1, 2, 3, 4]);
     let priority = [p[0], p[2], PeerId::random()];
-    let placement = Placement { priority: &priority, blacklist: &[] };
-    assert_eq!(rank(&[free], placement, |_| true), [p[2], p[0], p[3], p[1]]);
+    assert_eq!(by_metrics(&[free], &priority, |_| true), [p[2], p[0], p[3], p[1]]);
 }
 
 #[test]
@@ -206,12 +204,9 @@ fn the_order_is_that_of_the_reference_text() {
             .collect();
         let mut some = |chance| p.iter().filter(|_| random.random_bool(chance)).copied().collect::<Vec<_>>();
         let priority = some(0.2);
-        let blacklist = some(0.1);
-        let untrusted = some(0.1);
-        let placement = Placement { priority: &priority, blacklist: &blacklist };
-        let out = [blacklist.as_slice(), untrusted.as_slice()].concat();
+        let out = some(0.2);
         assert_eq!(
-            rank(&metrics, placement, |peer| !untrusted.contains(peer)),
+            by_metrics(&metrics, &priority, |peer| !out.contains(peer)),
             by_the_text(&metrics, &priority, &out),
             "seed {seed}"
         );

@@ -1,6 +1,6 @@
 //! The running peers as places for copies.
 
-use super::PinCopies;
+use super::PeerTags;
 use crate::{PeerId, ports::content::SMALL_PIN};
 use std::collections::BTreeMap;
 
@@ -9,8 +9,6 @@ use std::collections::BTreeMap;
 pub struct PeerSpace {
     /// ID of its IPFS daemon. Two peers on one daemon are one copy.
     pub daemon: PeerId,
-    /// Its values of the tags in `allocate_by`, such as its region and its rack.
-    pub tags: Vec<String>,
     /// Bytes that it may store.
     pub capacity: u64,
     /// Bytes that it can still store.
@@ -39,52 +37,49 @@ impl PeerSpace {
 
 /// The peers that have answered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PeerSpaces(pub BTreeMap<PeerId, PeerSpace>);
+pub struct PeerSpaces {
+    /// Their space.
+    pub peers: BTreeMap<PeerId, PeerSpace>,
+    /// Their tags, and those of the silent holders.
+    pub tags: PeerTags,
+}
 
 impl PeerSpaces {
     /// Returns whether a rebalance has to wait for the sizes of pins.
     pub fn is_measuring(&self) -> bool {
-        self.0.values().any(|space| space.is_measuring)
-    }
-
-    /// Counts, for each tag, the `holders` that share it and all earlier tags with `space`. Less is a better spread.
-    pub(super) fn crowding(&self, space: &PeerSpace, holders: &[PeerId]) -> Vec<usize> {
-        let holders = || holders.iter().filter_map(|holder| self.0.get(holder));
-        let sharing = |depth| holders().filter(|other| other.tags.starts_with(&space.tags[..depth])).count();
-        (1..=space.tags.len()).map(sharing).collect()
+        self.peers.values().any(|space| space.is_measuring)
     }
 
     /// Returns whether `peer` can take a further copy of a pin of `size` bytes that is allocated to `holders`.
-    pub(super) fn can_take(&self, peer: &PeerId, holders: &[PeerId], size: u64) -> bool {
-        self.0.get(peer).is_some_and(|space| {
+    pub(crate) fn can_take(&self, peer: &PeerId, holders: &[PeerId], size: u64) -> bool {
+        self.peers.get(peer).is_some_and(|space| {
             let shares = |holder| {
-                holder == peer || self.0.get(holder).is_some_and(|other| other.daemon == space.daemon)
+                holder == peer || self.peers.get(holder).is_some_and(|other| other.daemon == space.daemon)
             };
             space.takes_pins && space.free > size && !holders.iter().any(shares)
         })
     }
 
-    /// Chooses the place for a copy beside those on `staying`: the best spread, and then the least fill.
-    pub(super) fn choose(
+    /// Lists the peers that `admit` accepts, by how full they would be with a copy that takes `size_on` each.
+    pub fn least_full_first(
         &self,
-        staying: &[PeerId],
-        found: &PinCopies,
+        size_on: impl Fn(&PeerId) -> u64,
         admit: impl Fn(&PeerId, &PeerSpace) -> bool,
-    ) -> Option<PeerId> {
-        let fill = |peer, space: &PeerSpace| {
-            let used =
-                u128::from(space.capacity.saturating_sub(space.free)) + u128::from(found.size_on(peer));
+    ) -> Vec<PeerId> {
+        let fill = |peer: &PeerId| {
+            let space = &self.peers[peer];
+            let used = u128::from(space.capacity.saturating_sub(space.free)) + u128::from(size_on(peer));
             (used << 48) / u128::from(space.capacity.max(1))
         };
-        let admitted = self.0.iter().filter(|(peer, space)| admit(peer, space));
-        admitted
-            .min_by_key(|(peer, space)| (self.crowding(space, staying), fill(*peer, space)))
-            .map(|(peer, _)| *peer)
+        let admitted = self.peers.iter().filter(|(peer, space)| admit(peer, space));
+        let mut peers = Vec::from_iter(admitted.map(|(peer, _)| *peer));
+        peers.sort_by_cached_key(fill);
+        peers
     }
 
     /// Counts `size` bytes against the free space of `peer`.
-    pub(super) fn reserve(&mut self, peer: &PeerId, size: u64) {
-        if let Some(space) = self.0.get_mut(peer) {
+    pub(crate) fn reserve(&mut self, peer: &PeerId, size: u64) {
+        if let Some(space) = self.peers.get_mut(peer) {
             space.free = space.free.saturating_sub(size);
         }
     }

@@ -1,10 +1,7 @@
-//! Chooses the peers that hold a pin (reference/behaviour.md#allocation). The peer that receives the request ranks the
-//! candidates with [`rank()`]. Later, when the operation is applied to the pinset, [`allocate`] chooses among them.
+//! Takes the holders of a pin from the ordered candidates. Raft's members must all get the same result from [`allocate`], also
+//! those of other releases, so that function cannot change.
 
-mod rank;
-
-pub use rank::{Placement, rank};
-
+use super::PeerTags;
 use crate::{pin::ReplicationPolicy, ports::consensus::Rejection};
 use libp2p_identity::PeerId;
 
@@ -41,6 +38,27 @@ pub fn allocate(
     }
     usable.extend(fresh.into_iter().take(wanted));
     Ok(usable)
+}
+
+/// Like [`allocate`], for a pin that has lost a holder. Even if the `remaining` ones meet the minimum, it gets those candidates that
+/// raise its spread, as it would in a drain.
+///
+/// # Errors
+/// [`Rejection::NotEnoughPeers`] when the minimum cannot be reached.
+pub fn allocate_after_removal(
+    policy: ReplicationPolicy,
+    remaining: &[PeerId],
+    candidates: &[PeerId],
+    tags: &PeerTags,
+) -> Result<Vec<PeerId>, Rejection> {
+    let mut holders = allocate(policy, remaining, candidates)?;
+    let ReplicationPolicy::Between { max, .. } = policy else { return Ok(holders) };
+    for peer in candidates.iter().filter(|_| tags.differ()) {
+        if holders.len() < max && tags.raises_spread(peer, &holders) {
+            holders.push(*peer);
+        }
+    }
+    Ok(holders)
 }
 
 #[cfg(test)]

@@ -1,20 +1,8 @@
-//! Ranks the candidate peers for a pin's allocation (reference/behaviour.md#allocation).
+//! Ranks peers by their metrics, as Go does (reference/behaviour.md#allocation).
 
 use crate::Metric;
 use libp2p_identity::PeerId;
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
-
-/// Peers to prefer and peers to exclude.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Placement<'a> {
-    /// Peers requested by the user. They rank above all other peers; metrics decide their relative order.
-    pub priority: &'a [PeerId],
-    /// Peers that must not get the pin.
-    pub blacklist: &'a [PeerId],
-}
+use std::{cmp::Reverse, collections::BTreeMap};
 
 /// One level of the ranking: each peer's metric for one of the names in the `allocate_by` setting.
 type Level<'a> = BTreeMap<PeerId, &'a Metric>;
@@ -27,20 +15,16 @@ type Level<'a> = BTreeMap<PeerId, &'a Metric>;
 ///
 /// The order is *balanced*: pins are spread over the values of the first metric, such as regions. Peers with the same
 /// value form a partition. Partitions are sorted by weight, peers within one are ranked by the remaining metrics, and
-/// the result takes one peer of each partition in turn. Ties are resolved by binary peer ID.
-pub fn rank(
-    metrics: &[Vec<Metric>],
-    placement: Placement<'_>,
-    admit: impl Fn(&PeerId) -> bool,
-) -> Vec<PeerId> {
+/// the result takes one peer of each partition in turn. Ties are resolved by binary peer ID. The `named` peers are
+/// ranked among themselves, and come first.
+pub fn by_metrics(metrics: &[Vec<Metric>], named: &[PeerId], admit: impl Fn(&PeerId) -> bool) -> Vec<PeerId> {
     let levels: Vec<Level<'_>> =
         metrics.iter().map(|list| list.iter().map(|m| (m.peer, m)).collect()).collect();
     let Some((first, rest)) = levels.split_first() else { return Vec::new() };
-    let blacklist: BTreeSet<&PeerId> = placement.blacklist.iter().collect();
-    let priority: BTreeSet<&PeerId> = placement.priority.iter().collect();
-    let usable = |p: &&PeerId| rest.iter().all(|l| l.contains_key(*p)) && !blacklist.contains(*p) && admit(p);
+
+    let usable = |p: &&PeerId| rest.iter().all(|l| l.contains_key(*p)) && admit(p);
     let (wanted, others): (Vec<PeerId>, Vec<PeerId>) =
-        first.keys().filter(usable).copied().partition(|peer| priority.contains(peer));
+        first.keys().filter(usable).copied().partition(|peer| named.contains(peer));
     let mut ranked = balanced(wanted, &levels);
     ranked.extend(balanced(others, &levels));
     ranked

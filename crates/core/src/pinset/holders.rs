@@ -2,8 +2,8 @@
 
 use crate::{
     Pin, PinKind, ReplicationPolicy,
-    allocation::allocate,
     claims::{Action, Admission, Rules},
+    placement::allocate,
     ports::consensus::{Operation, Rejection},
 };
 

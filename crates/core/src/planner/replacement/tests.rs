@@ -1,0 +1,110 @@
+use crate::{
+    Cid, PeerId, Pin, ReplicationFactors,
+    placement::{self, Occasion, PeerSpace, PeerSpaces, Spread},
+    planner::{
+        CopyState, PinCopies,
+        liveness::{Liveness, LivenessOfPeers},
+        step::{Rule, Step},
+    },
+};
+use rand::{RngExt, SeedableRng, seq::SliceRandom};
+use rand_chacha::ChaCha8Rng;
+
+/// Running peers with room, and one pin that is complete on its holders.
+struct Cluster {
+    spaces: PeerSpaces,
+    liveness: LivenessOfPeers,
+    pin: Pin,
+}
+
+impl Cluster {
+    /// Makes one peer for each of `places`, such as `"east/rack1"`. The earlier ones are emptier.
+    fn new(places: &[impl AsRef<str>]) -> (Self, Vec<PeerId>) {
+        let peers = Vec::from_iter(places.iter().map(|_| PeerId::random()));
+        let space = |(peer, used): (&PeerId, u64)| {
+            let space = PeerSpace {
+                daemon: *peer,
+                capacity: 1000,
+                free: 1000 - used,
+                held: Some(used),
+                is_measuring: false,
+                fetches_outside: false,
+                takes_pins: true,
+                may_confirm: true,
+                cut_off_from: Vec::new(),
+            };
+            (*peer, space)
+        };
+        let values = places.iter().map(|place| place.as_ref().split('/').map(str::to_owned).collect());
+        let spaces = PeerSpaces {
+            peers: peers.iter().zip(0..).map(space).collect(),
+            tags: peers.iter().copied().zip(values).collect(),
+        };
+        let liveness = LivenessOfPeers(peers.iter().map(|peer| (*peer, Liveness::Staying)).collect());
+        (Self { spaces, liveness, pin: Pin::new(Cid::default()) }, peers)
+    }
+
+    fn pin_on(&mut self, holders: &[PeerId], min: usize) {
+        self.pin.allocations = holders.to_vec();
+        self.pin.options.replication = ReplicationFactors { min: min as i32, max: holders.len() as i32 };
+    }
+
+    fn set(&mut self, peer: PeerId, liveness: Liveness) {
+        self.liveness.0.insert(peer, liveness);
+    }
+
+    fn step(&self, pin: &Pin) -> Step {
+        let running = pin.allocations.iter().filter(|peer| self.liveness.of(peer).is_up());
+        let copies = running.map(|peer| (*peer, CopyState::Complete)).collect();
+        let found = PinCopies { pin: pin.clone(), copies, size: 1, unshared: Default::default() };
+        Rule { liveness: &self.liveness, spaces: &self.spaces, heals: true, is_moving: false }
+            .next_step(&found)
+    }
+
+    /// Returns the holders once the planner rests.
+    fn settled(&self) -> Vec<PeerId> {
+        let mut pin = self.pin.clone();
+        for _ in 0..20 {
+            match self.step(&pin) {
+                Step::Widen(takers) => pin.allocations.extend(takers),
+                Step::Narrow(holders) => pin.allocations = holders,
+                Step::Rest => return pin.allocations,
+                step => panic!("{step:?}"),
+            }
+        }
+        panic!("the pin never rests")
+    }
+
+    /// Tries each peer that has no copy as the one further holder.
+    fn best_spread(&self, staying: &[PeerId], takers: &[PeerId]) -> Spread {
+        takers.iter().map(|taker| self.spaces.tags.spread(&[staying, &[*taker]].concat())).max().unwrap()
+    }
+}
+
+#[test]
+fn a_drain_a_removal_and_healing_reach_the_best_spread() {
+    for seed in 0..500 {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let count = random.random_range(5..10);
+        let places = Vec::from_iter(
+            (0..count).map(|_| format!("{}/{}", random.random_range(0..3), random.random_range(0..2))),
+        );
+        let (mut cluster, mut peers) = Cluster::new(&places);
+        peers.shuffle(&mut random);
+        let (holders, takers) = peers.split_at(random.random_range(2..5));
+        cluster.pin_on(holders, random.random_range(1..=holders.len()));
+        let (gone, staying) = holders.split_first().unwrap();
+        let best = cluster.best_spread(staying, takers);
+
+        for fate in [Liveness::Leaving { is_up: true }, Liveness::Lost] {
+            cluster.set(*gone, fate);
+            assert_eq!(cluster.spaces.tags.spread(&cluster.settled()), best, "seed {seed}, {fate:?}");
+        }
+        let tags = &cluster.spaces.tags;
+        let candidates =
+            placement::order(peers[1..].to_vec(), tags, Occasion { staying, ..Occasion::default() });
+        let policy = cluster.pin.options.replication.policy().unwrap();
+        let after_removal = placement::allocate_after_removal(policy, staying, &candidates, tags).unwrap();
+        assert_eq!(tags.spread(&after_removal), best, "seed {seed}, removal");
+    }
+}
