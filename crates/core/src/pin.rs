@@ -40,8 +40,10 @@ pub struct Pin {
     pub kind: PinKind,
     /// Peers that hold the pin; empty means every peer.
     pub allocations: Vec<PeerId>,
-    /// Those of the allocations that a user named. A rebalance leaves them alone.
+    /// The peers that a user has named in `user-allocations`. A move prefers them, and takes no copy from them unless it must.
     pub named: Vec<PeerId>,
+    /// Whether `named` has all of them. If not, as in a pin from Go, an import or 0.6.0, any holder may have been chosen by hand.
+    pub is_named_complete: bool,
     /// How many levels of the DAG below the root are pinned.
     pub depth: PinDepth,
     /// Links the pins of sharded content: a meta pin refers to its shard list, and a shard to the previous shard.
@@ -66,6 +68,7 @@ impl Pin {
             kind: PinKind::Data,
             allocations: Vec::new(),
             named: Vec::new(),
+            is_named_complete: false,
             depth: PinDepth::RECURSIVE,
             reference: None,
             options: PinOptions::default(),
@@ -84,6 +87,11 @@ impl Pin {
     /// Returns whether the pin is replicated on every peer (both replication factors are −1).
     pub fn is_everywhere(&self) -> bool {
         self.options.replication.is_everywhere()
+    }
+
+    /// Returns whether it is certain that no user has chosen the holders.
+    pub fn is_placed_by_cluster(&self) -> bool {
+        self.is_named_complete && self.named.is_empty()
     }
 
     /// Returns whether the pin is allocated only to peers other than `peer`.

@@ -16,6 +16,7 @@ use std::{fmt, ops::AddAssign};
 pub struct Summary {
     faults: u64,
     repairs: u64,
+    spread_again: u64,
     moved: u64,
     ideal: u64,
     worst_ratio: f64,
@@ -27,6 +28,7 @@ impl AddAssign for Summary {
     fn add_assign(&mut self, other: Self) {
         self.faults += other.faults;
         self.repairs += other.repairs;
+        self.spread_again += other.spread_again;
         self.moved += other.moved;
         self.ideal += other.ideal;
         self.rebalances += other.rebalances;
@@ -37,12 +39,12 @@ impl AddAssign for Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { faults, repairs, rebalances, worst_ratio, .. } = self;
+        let Self { faults, repairs, spread_again, rebalances, worst_ratio, .. } = self;
         let ratio = self.moved as f64 / self.ideal.max(1) as f64;
         let spread = 100.0 * self.worst_spread;
         write!(
             f,
-            "{faults} faults, {repairs} repairs; bytes moved: {ratio:.2} of the ideal, at worst {worst_ratio:.2}; \
+            "{faults} faults, {repairs} repairs, {spread_again} moves for the spread; bytes moved: {ratio:.2} of the ideal, at worst {worst_ratio:.2}; \
              {rebalances} rebalances left the fills at most {spread:.1} % apart"
         )
     }
@@ -52,7 +54,7 @@ impl fmt::Display for Summary {
 pub const SIMULATION: Simulation<Summary> = Simulation {
     command: "planner",
     about: "Simulates 5 to 50 peers that die, flap, return, fill up, drain and rebalance, and checks that the planner \
-            makes every pin whole, moves no more than it must, and comes to rest",
+            makes every pin whole and spreads it, moves no more than it must, and comes to rest",
     seeds: 5000,
     play: story::play,
 };

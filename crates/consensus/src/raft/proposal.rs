@@ -121,6 +121,7 @@ impl Proposal {
             Some(Rules::V3) => VERSION,
             _ if operation.removal_time != UnixMillis(0) => VERSION,
             Some(Rules::V2) => CLAIMS_V2,
+            None if operation.kind.pin().is_some_and(|pin| pin.is_named_complete) => VERSION,
             None if !operation.rows.is_empty() => CLAIMS_V1,
             None if operation.is_repair || names_peers => WITHOUT_ROWS,
             None => PLAIN,

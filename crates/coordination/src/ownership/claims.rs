@@ -97,6 +97,9 @@ impl ClaimService {
         let mut is_fetched = false;
         if let OperationKind::Claim(change) = &mut operation.kind {
             change.rules = self.rules();
+            if let Action::Put { claim, .. } = &mut change.action {
+                claim.pin.is_named_complete = change.rules >= Rules::V3 && !claim.pin.is_everywhere();
+            }
             if self.roster.is_raft && matches!(change.action, Action::Put { .. }) {
                 Box::pin(self.record_creation(change.key.clone())).await?;
             }

@@ -75,6 +75,11 @@ impl PinService {
             if !pin.options.user_allocations.is_empty() {
                 pin.named.clone_from(&pin.options.user_allocations);
             }
+            // Other holders that come with the pin are those of a restored pin, or a Go peer's choice.
+            let is_placed_here =
+                pin.allocations.is_empty() || operation.is_upload || !pin.options.user_allocations.is_empty();
+            pin.is_named_complete |=
+                is_placed_here && !self.is_everywhere(pin) && self.roster.may_log_current_entries();
         }
         let applied = match &operation.kind {
             OperationKind::Pin(pin) if !self.is_everywhere(pin) && pin.allocations.is_empty() => {

@@ -13,6 +13,7 @@ mod problems;
 mod recent_writes;
 mod sharded_roots;
 mod shared_blocks;
+mod spread_watch;
 mod state_health;
 mod survey;
 

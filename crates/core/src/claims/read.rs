@@ -77,8 +77,8 @@ pub fn own_pin(view: &dyn Snapshot, key: &PinKey, owner: &Owner) -> Result<Optio
         return Ok(own()?.map(|claim| (claim.pin.clone(), claim.etag())));
     }
     Ok(match pinset::read::pin(view, key)? {
-        Some((Pin { is_claimed: true, allocations, named, .. }, etag)) => {
-            own()?.map(|claim| (Pin { allocations, named, ..claim.pin }, etag))
+        Some((Pin { is_claimed: true, allocations, named, is_named_complete, .. }, etag)) => {
+            own()?.map(|claim| (Pin { allocations, named, is_named_complete, ..claim.pin }, etag))
         }
         plain => plain,
     })

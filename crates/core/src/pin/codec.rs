@@ -38,6 +38,8 @@ struct PinMessage {
     shard_size: u64,
     #[prost(message, repeated, tag = "115")]
     lineage: Vec<DescentMessage>,
+    #[prost(bool, tag = "116")]
+    is_named_complete: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -131,6 +133,7 @@ impl Pin {
             timestamp: self.timestamp.map_or(0, |t| t.0),
             named: self.named.iter().map(|p| p.to_bytes()).collect(),
             created: self.created.map_or(0, |t| t.0),
+            is_named_complete: self.is_named_complete,
             is_claimed: self.is_claimed,
             lineage: self.lineage.descents().iter().map(write_descent).collect(),
             shard_size: 0,
@@ -158,6 +161,7 @@ impl Pin {
             kind: PinKind::from_stored(message.kind),
             allocations: message.allocations.iter().filter_map(|b| PeerId::from_bytes(b).ok()).collect(),
             named: message.named.iter().filter_map(|b| PeerId::from_bytes(b).ok()).collect(),
+            is_named_complete: message.is_named_complete,
             depth: PinDepth(message.max_depth),
             reference: read_cid(&message.reference),
             options: PinOptions {

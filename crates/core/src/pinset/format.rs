@@ -14,7 +14,7 @@ use super::{
 };
 use crate::ports::datastore::{Batch, Cursor, Datastore, Durability, MAX_PAGE, StoreError, Tree};
 use crate::tables::{ShardRecords, Table};
-use std::{ops::Bound, path::Path};
+use std::{collections::BTreeMap, ops::Bound, path::Path};
 
 /// The store format version that this release writes.
 ///
@@ -32,7 +32,8 @@ use std::{ops::Bound, path::Path};
 /// * 10: the index of the tables says what is due for names, IPNS records and claims.
 /// * 11: a name whose versions repeat a number is due at once. The index says which sharded roots are due, sorts them by time,
 ///   and counts them and their shards.
-pub const FORMAT: u32 = 11;
+/// * 12: the counts by holder set have the pins that the cluster has placed apart from the others.
+pub const FORMAT: u32 = 12;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
 pub const UNREAD_BLOCKS_KEY: &[u8] = b"migration/blocks";
@@ -61,6 +62,7 @@ const MIGRATIONS: &[MigrationStep] = &[
     split_facts,
     reindex_tables,
     reindex_names_and_roots,
+    recount_holder_sets,
 ];
 
 fn read_int(store: &dyn Datastore, key: &[u8]) -> Result<Option<u64>, StoreError> {
@@ -300,6 +302,33 @@ fn reindex_names_and_roots(
     }
     let names = after.into_iter().fold(crate::naming::read::names_of(None), Cursor::after);
     Ok(reindex_rows(store, names, batch)?.or_else(|| Some(roots.to_vec())))
+}
+
+/// Format 11 → 12: counts the pins by holder set again. An older release kept the values of newer peers as they came, but counted
+/// them without the field that it did not know.
+fn recount_holder_sets(
+    store: &dyn Datastore,
+    after: Option<Vec<u8>>,
+    batch: &mut Batch,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let view = store.snapshot()?;
+    let mut staged = Staged::new(store.snapshot()?);
+    if after.is_none() {
+        let old = HolderSet::load_all(&*view)?;
+        if old.is_empty() {
+            return Ok(None);
+        }
+        holder_sets::stage(old.into_iter().map(|(set, _)| (set, i64::MIN)).collect(), &mut staged)?;
+    }
+    let mut cursor = after.into_iter().fold(Cursor::all(Tree::Pins), Cursor::after);
+    let pins = read::decode_pins(cursor.next_page_of(&*view, MAX_PAGE)?);
+    let mut counts = BTreeMap::new();
+    for set in pins.iter().filter_map(HolderSet::of) {
+        *counts.entry(set).or_default() += 1;
+    }
+    holder_sets::stage(counts, &mut staged)?;
+    *batch = staged.take();
+    Ok(pins.last().map(|pin| pin.key().as_bytes().to_vec()))
 }
 
 fn reindex_rows(

@@ -11,6 +11,9 @@ use std::collections::BTreeMap;
 
 const VERSION: u8 = 1;
 
+/// The version of a row whose pins were placed by the cluster.
+const PLACED_BY_CLUSTER: u8 = 2;
+
 /// Key prefix of the counts in the tree `Counters`. A hash follows, because a set can be longer than any key.
 pub(super) const PREFIX: &[u8] = b"z/";
 
@@ -23,6 +26,8 @@ pub struct HolderSet {
     pub min: usize,
     /// The maximum replication factor.
     pub max: usize,
+    /// See [`Pin::is_placed_by_cluster`].
+    pub is_placed_by_cluster: bool,
 }
 
 impl HolderSet {
@@ -39,7 +44,7 @@ impl HolderSet {
             // An import can bring pins without valid factors.
             Ok(ReplicationPolicy::Everywhere) | Err(_) => (1, peers.len().max(1)),
         };
-        Some(Self { peers, min, max })
+        Some(Self { peers, min, max, is_placed_by_cluster: pin.is_placed_by_cluster() })
     }
 
     /// Returns whether the peers are more or fewer than the factors allow. They are more while a copy moves.
@@ -61,12 +66,14 @@ impl HolderSet {
     }
 
     fn encode(&self, pins: u64) -> Vec<u8> {
-        let row = RowWriter::new(VERSION).int(pins).int(self.min as u64).int(self.max as u64);
+        let version = if self.is_placed_by_cluster { PLACED_BY_CLUSTER } else { VERSION };
+        let row = RowWriter::new(version).int(pins).int(self.min as u64).int(self.max as u64);
         self.peers.iter().fold(row, |row, peer| row.bytes(&peer.to_bytes())).finish()
     }
 
     fn decode(row: &[u8]) -> Option<(Self, u64)> {
-        let mut row = RowReader::new(row, VERSION)?;
+        let is_placed_by_cluster = row.first() == Some(&PLACED_BY_CLUSTER);
+        let mut row = RowReader::new(row, if is_placed_by_cluster { PLACED_BY_CLUSTER } else { VERSION })?;
         let pins = row.int()?;
         let min = row.int()?.try_into().ok()?;
         let max = row.int()?.try_into().ok()?;
@@ -74,7 +81,7 @@ impl HolderSet {
         while !row.is_empty() {
             peers.push(PeerId::from_bytes(row.bytes()?).ok()?);
         }
-        Some((Self { peers, min, max }, pins))
+        Some((Self { peers, min, max, is_placed_by_cluster }, pins))
     }
 }
 
@@ -82,7 +89,8 @@ impl HolderSet {
 pub(super) fn stage(changes: BTreeMap<HolderSet, i64>, staged: &mut Staged) -> Result<(), StoreError> {
     for (set, change) in changes.into_iter().filter(|(_, change)| *change != 0) {
         let key = [PREFIX, &Sha256::digest(set.encode(0))[..16]].concat();
-        let stored = staged.get(Tree::Counters, &key)?.and_then(|row| RowReader::new(&row, VERSION)?.int());
+        let stored =
+            staged.get(Tree::Counters, &key)?.and_then(|row| RowReader::new(&row, *row.first()?)?.int());
         match stored.unwrap_or(0).saturating_add_signed(change) {
             0 => staged.delete(Tree::Counters, key),
             pins => staged.put(Tree::Counters, key, set.encode(pins)),

@@ -18,11 +18,25 @@ pub(super) fn of_requested(
         let held = current.map(|c| c.allocations.as_slice()).unwrap_or_default();
         pin.allocations = allocate(pin.options.replication.policy()?, held, &operation.ranked_candidates)?;
     }
-    if let Some(current) = current.filter(|_| pin.options.user_allocations.is_empty()) {
-        pin.named.clone_from(&current.named);
+    // Nobody has chosen the holders of a pin that was on every peer.
+    let placed = current.filter(|current| !current.allocations.is_empty());
+    if let Some(placed) = placed.filter(|_| pin.options.user_allocations.is_empty()) {
+        copy_named(placed, &mut pin);
     }
-    pin.named.retain(|peer| pin.allocations.contains(peer));
-    Ok(pin)
+    Ok(with_stored_names(pin))
+}
+
+fn copy_named(from: &Pin, to: &mut Pin) {
+    to.named.clone_from(&from.named);
+    to.is_named_complete = from.is_named_complete;
+}
+
+/// A pin whose names are not complete keeps only those of its holders, because its entries in Raft's log must give the bytes that they gave.
+fn with_stored_names(mut pin: Pin) -> Pin {
+    if !pin.is_named_complete {
+        pin.named.retain(|peer| pin.allocations.contains(peer));
+    }
+    pin
 }
 
 /// Places a pin that is derived from claims. Its holders change only with its factors, or if the operator chooses others.
@@ -36,8 +50,10 @@ pub(crate) fn of_derived(
     let factors = pin.options.replication;
     let change = operation.kind.claim();
     let placed = requested.filter(|own| change.is_none() && own.options.replication == factors).or(current);
-    (pin.allocations, pin.named) =
-        placed.map(|pin| (pin.allocations.clone(), pin.named.clone())).unwrap_or_default();
+    pin.allocations = placed.map(|pin| pin.allocations.clone()).unwrap_or_default();
+    let was_placed = !pin.allocations.is_empty();
+    let names_anew = requested.filter(|own| own.is_named_complete && (!was_placed || !own.named.is_empty()));
+    copy_named(names_anew.or(placed).unwrap_or(&Pin::new(pin.cid)), &mut pin);
     if placed.is_some_and(|placed| placed.options.replication == factors) {
         return Ok(pin);
     }
@@ -67,6 +83,5 @@ pub(crate) fn of_derived(
         Ok(allocations) => allocations,
         Err(shortage) => return current.filter(|_| requested.is_none()).cloned().ok_or(shortage),
     };
-    pin.named.retain(|peer| pin.allocations.contains(peer));
-    Ok(pin)
+    Ok(with_stored_names(pin))
 }

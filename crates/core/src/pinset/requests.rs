@@ -62,6 +62,7 @@ pub fn hash(operation: &Operation) -> [u8; 32] {
         requested.timestamp = None;
         requested.created = None;
         requested.named = Vec::new();
+        requested.is_named_complete = false;
         requested.lineage = crate::pin::Lineage::default();
         if let Some(lifetime) = operation.expires_in {
             requested.options.expire_at = None;

@@ -77,6 +77,20 @@ impl PeerSpaces {
         peers
     }
 
+    /// Returns whether there are complete copies of a pin on `sources`, but all on peers that `peer` cannot call.
+    pub(crate) fn is_cut_off<'a>(&self, peer: &PeerId, sources: impl Iterator<Item = &'a PeerId>) -> bool {
+        let mut sources = sources.peekable();
+        let space = self.peers.get(peer).filter(|_| sources.peek().is_some());
+        space.is_some_and(|space| sources.all(|source| space.cut_off_from.contains(source)))
+    }
+
+    /// Adds `size` bytes to the free space of `peer`.
+    pub(crate) fn release(&mut self, peer: &PeerId, size: u64) {
+        if let Some(space) = self.peers.get_mut(peer) {
+            space.free = space.free.saturating_add(size);
+        }
+    }
+
     /// Counts `size` bytes against the free space of `peer`.
     pub(crate) fn reserve(&mut self, peer: &PeerId, size: u64) {
         if let Some(space) = self.peers.get_mut(peer) {

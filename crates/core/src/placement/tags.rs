@@ -1,6 +1,6 @@
 //! The tags of peers, and how well a set of holders is spread over them.
 
-use crate::PeerId;
+use crate::{PeerId, pinset::holder_sets::HolderSet};
 use std::collections::BTreeMap;
 
 /// For each peer, its values of the tags in `allocate_by`, such as its site and then its rack. A rack counts only within its site.
@@ -56,6 +56,25 @@ impl PeerTags {
     /// Returns whether a copy on `peer` would raise the spread of those on `holders`.
     pub fn raises_spread(&self, peer: &PeerId, holders: &[PeerId]) -> bool {
         self.crowding(peer, holders).shared_tags < self.of(peer).len()
+    }
+
+    /// Returns whether the pins of `set` would be spread better if `giver` left its copy to `taker`. A pin that has fewer holders
+    /// than its maximum keeps both.
+    pub fn move_raises_spread(&self, set: &HolderSet, giver: &PeerId, taker: &PeerId) -> bool {
+        if set.peers.len() < set.max {
+            return self.raises_spread(taker, &set.peers);
+        }
+        let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
+        let shared_by_giver = self.crowding(giver, &others).shared_tags;
+        shared_by_giver > 0 && self.crowding(taker, &others).shared_tags < shared_by_giver
+    }
+
+    /// Returns whether a move to one of `takers` would spread the pins of `set` better. That is not known while a copy moves, or if
+    /// the tags of a holder are not.
+    pub fn is_poorly_spread(&self, set: &HolderSet, takers: &[PeerId]) -> bool {
+        let is_known = !set.is_irregular() && set.peers.iter().all(|peer| self.0.contains_key(peer));
+        let helps = |taker| set.peers.iter().any(|giver| self.move_raises_spread(set, giver, taker));
+        is_known && takers.iter().any(helps)
     }
 
     /// Returns whether `taker` is at least as far from the `other` holders as `giver` is.

@@ -34,7 +34,8 @@ fn a_new_rack_counts_more_than_even_sites() {
 #[test]
 fn a_name_beats_the_spread_and_the_spread_beats_shared_blocks() {
     let (p, tags) = peers_at(&["east", "east", "west", "west"]);
-    let first = |occasion| order(p[1..].to_vec(), &tags, Occasion { staying: &p[..1], ..occasion })[0];
+    let first =
+        |occasion: Occasion<'_>| order(p[1..].to_vec(), &tags, Occasion { staying: &p[..1], ..occasion })[0];
     let plain = Occasion::default();
     assert_eq!(first(plain), p[2]);
     assert_eq!(first(Occasion { have_blocks: &[p[1], p[3]], ..plain }), p[3]);

@@ -3,7 +3,7 @@
 //! The peers give in turn, the fullest first. A copy moves only from above the mean fill to below it, so none moves back.
 //! The fills are read once and then kept up to date here, because Kubo reports no less before it collects garbage.
 
-use super::PinCopies;
+use super::{Mover, PinCopies, Swap};
 use crate::{PeerId, Pin, PinKey, pinset::holder_sets::HolderSet, placement::PeerSpaces};
 use std::collections::BTreeMap;
 
@@ -57,20 +57,6 @@ impl Balance {
         &self.held
     }
 
-    /// Returns the peer whose pins are to be read, and the last key that was read; `None` when the rebalance is over.
-    pub fn place(&self) -> Option<(PeerId, Option<PinKey>)> {
-        self.givers.last().map(|giver| (*giver, self.after.clone()))
-    }
-
-    /// Goes on after `key`, or with the next giver if that is `None`.
-    pub fn advance(&mut self, key: Option<PinKey>) {
-        self.after = key;
-        if self.after.is_none() {
-            self.givers.pop();
-        }
-        self.skip_to_giver();
-    }
-
     fn line_up_givers(&mut self) {
         let mut givers = Vec::from_iter(self.held.keys().copied());
         givers.sort_by(|a, b| self.fill(a).total_cmp(&self.fill(b)));
@@ -102,26 +88,6 @@ impl Balance {
         let is_repeated = depth > 0 && neighbours == self.neighbours(giver, depth - 1);
         let mean = self.mean(&neighbours);
         !is_repeated && neighbours.iter().any(|taker| self.is_uneven(giver, taker, mean))
-    }
-
-    /// Returns whether the present giver could give `pin` away, if its size suits.
-    pub fn concerns(&self, pin: &Pin) -> bool {
-        self.taker(pin, |_| 0).is_some()
-    }
-
-    /// Moves the present giver's copy if that evens the fills. Returns the taker.
-    pub fn offer(&mut self, found: &PinCopies) -> Option<PeerId> {
-        let is_settled =
-            found.size > 0 && found.pin.allocations.iter().all(|peer| found.is_complete_on(peer));
-        let giver = *self.givers.last()?;
-        let taker = self.taker(&found.pin, |peer| found.size_on(peer)).filter(|_| is_settled)?;
-        // A pin that has fewer holders than its maximum gains one instead.
-        if HolderSet::of(&found.pin).is_some_and(|set| set.peers.len() == set.max) {
-            self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(found.size_on(&giver)));
-        }
-        self.held.entry(taker).and_modify(|held| *held = held.saturating_add(found.size_on(&taker)));
-        self.spaces.reserve(&taker, found.size_on(&taker));
-        Some(taker)
     }
 
     fn taker(&self, pin: &Pin, size_on: impl Fn(&PeerId) -> u64) -> Option<PeerId> {
@@ -164,5 +130,36 @@ impl Balance {
 
     fn fill(&self, peer: &PeerId) -> f64 {
         self.held[peer] as f64 / self.spaces.peers[peer].capacity as f64
+    }
+}
+
+impl Mover for Balance {
+    fn place(&self) -> Option<(PeerId, Option<PinKey>)> {
+        self.givers.last().map(|giver| (*giver, self.after.clone()))
+    }
+
+    fn advance(&mut self, key: Option<PinKey>) {
+        self.after = key;
+        if self.after.is_none() {
+            self.givers.pop();
+        }
+        self.skip_to_giver();
+    }
+
+    fn concerns(&self, pin: &Pin) -> bool {
+        self.taker(pin, |_| 0).is_some()
+    }
+
+    fn offer(&mut self, found: &PinCopies) -> Option<Swap> {
+        let is_settled = found.size > 0 && found.is_settled();
+        let giver = *self.givers.last()?;
+        let taker = self.taker(&found.pin, |peer| found.size_on(peer)).filter(|_| is_settled)?;
+        // A pin that has fewer holders than its maximum gains one instead.
+        if HolderSet::of(&found.pin).is_some_and(|set| set.peers.len() == set.max) {
+            self.held.entry(giver).and_modify(|held| *held = held.saturating_sub(found.size_on(&giver)));
+        }
+        self.held.entry(taker).and_modify(|held| *held = held.saturating_add(found.size_on(&taker)));
+        self.spaces.reserve(&taker, found.size_on(&taker));
+        Some(Swap { giver, taker })
     }
 }

@@ -2,27 +2,18 @@
 //! [`Planner::on_moving`], and [`Planner::on_page`] if a page is wanted. It submits the repairs that these return.
 
 use super::{
-    Balance, Candidacy, Obstacle, PageRequest, PinCopies, PlannerConfig, Progress, Role, Situation, Source,
-    liveness::{FailureDetector, Liveness, LivenessOfPeers},
+    Balance, Candidacy, Mover, Obstacle, PageRequest, PinCopies, PlannerConfig, Progress, Role, Situation,
+    Source, Spreading, Swap,
+    liveness::FailureDetector,
     step::{Rule, Step},
     sweep::Sweep,
+    work::{Move, SURVEY_LASTS, Work},
 };
-use crate::{
-    Backoff, PeerId, Pin, PinKey, UnixMillis, pinset::holder_sets::HolderSet, placement::PeerSpaces,
-};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use crate::{PeerId, Pin, PinKey, UnixMillis, pinset::holder_sets::HolderSet, placement::PeerSpaces};
+use std::{collections::BTreeMap, time::Duration};
 
 /// The most pins that are read at a time.
 const PAGE: usize = 512;
-
-/// The pauses between sweeps that change nothing, while pins are stuck.
-const SWEEPS: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_mins(10) };
-
-/// How long a survey is used while there is work.
-const SURVEY_LASTS: Duration = Duration::from_secs(5);
 
 /// For this long, a copy that fails counts against the budget. Its holder goes on trying afterwards.
 const PATIENCE: Duration = Duration::from_mins(10);
@@ -39,45 +30,12 @@ pub struct Repair {
     pub allocations: Vec<PeerId>,
 }
 
-/// The copies of one pin that are in flight.
-#[derive(Debug)]
-struct Move {
-    began: UnixMillis,
-    size: u64,
-    targets: Vec<PeerId>,
-}
-
 /// Decides which copies move, and when.
 #[derive(Debug)]
 pub struct Planner {
     config: PlannerConfig,
     detector: FailureDetector,
     work: Work,
-}
-
-/// What only the peer that plans knows.
-#[derive(Debug, Default)]
-struct Work {
-    liveness: LivenessOfPeers,
-    /// The lists that have pins to look at.
-    sources: BTreeSet<Source>,
-    /// For each peer, its last count of misfits, and whether some of them may be left.
-    misfits: BTreeMap<PeerId, (u64, bool)>,
-    is_rebalancing: bool,
-    spaces: PeerSpaces,
-    surveyed: Option<UnixMillis>,
-    sweep: Option<Sweep>,
-    sweep_due: UnixMillis,
-    idle_sweeps: u32,
-    balance: Option<Balance>,
-    moves: BTreeMap<PinKey, Move>,
-    /// The moves that look for their content outside the cluster.
-    rescues: BTreeSet<PinKey>,
-    /// How many more than [`FIRST_RESCUES`] may run. Each success adds one, and each failure halves it.
-    extra_rescues: u64,
-    busy_since: Option<UnixMillis>,
-    last_busy: Option<UnixMillis>,
-    progress: Progress,
 }
 
 impl Planner {
@@ -113,12 +71,23 @@ impl Planner {
         role
     }
 
+    /// Takes in whether some pins that the cluster has placed are [poorly spread](crate::placement::PeerTags::is_poorly_spread).
+    pub fn observe_spread(&mut self, now: UnixMillis, is_poor: bool) {
+        // A pin in flight does not count, but may need a second move. It must not wait for the grace period again.
+        if is_poor || self.work.has_rested(now) {
+            self.work.spread_schedule.set_poor(now, is_poor && self.config.heals);
+        }
+    }
+
     /// Returns whether the planner needs to know the peers' space. At rest it never does.
     pub fn wants_survey(&self, now: UnixMillis) -> bool {
         let work = &self.work;
         let is_old = work.surveyed.is_none_or(|at| now.since(at) >= SURVEY_LASTS);
         let is_busy = work.sweep.is_some() || !work.moves.is_empty();
-        work.is_sweep_due(now) || (is_busy && is_old) || (work.may_begin_balance(now) && is_old)
+        work.is_sweep_due(now)
+            || work.spread_due(now, &self.config).is_some()
+            || (is_busy && is_old)
+            || (work.may_begin_balance(now) && is_old)
     }
 
     /// Takes in the peers' space, and the counts of the pinset.
@@ -138,15 +107,22 @@ impl Planner {
             }
             work.end_sweep_if_done(now);
             work.surveyed = work.surveyed.filter(|_| work.sweep.is_some());
-        } else if work.may_begin_balance(now) && !work.spaces.is_measuring() {
-            let stays = |peer: &PeerId| work.liveness.of(peer) == Liveness::Staying;
+            return;
+        }
+        if let Some(scope) = work.spread_due(now, &self.config) {
+            work.spreading =
+                Some(Spreading::new(work.spaces.clone(), sets, scope, |peer| work.liveness.stays(peer)));
+            work.end_spreading_if_done(now);
+        }
+        if work.may_begin_balance(now) && !work.spaces.is_measuring() {
+            let stays = |peer: &PeerId| work.liveness.stays(peer);
             work.balance = Some(Balance::new(work.spaces.clone(), stays));
         }
     }
 
-    /// Returns the peer whose pins are on the page, if that is one of a rebalance.
+    /// Returns the peer whose pins are on the page, if that is one of a [`Mover`].
     pub fn giver(&self) -> Option<PeerId> {
-        Some(self.work.balance.as_ref().filter(|_| self.work.sweep.is_none())?.place()?.0)
+        Some(self.work.mover().filter(|_| self.work.sweep.is_none())?.place()?.0)
     }
 
     /// Returns the peers' space, less what is in flight.
@@ -210,13 +186,13 @@ impl Planner {
 
     /// Returns the pins to read next; `None` if there are none, or the budget is spent.
     pub fn next_page(&self) -> Option<PageRequest> {
-        let Work { sweep, balance, moves, progress, .. } = &self.work;
+        let Work { sweep, moves, progress, .. } = &self.work;
         let slots = self.config.max_copies.saturating_sub(progress.copies);
-        let (source, after) = match (sweep, balance) {
+        let (source, after) = match (sweep, self.work.mover()) {
             _ if slots == 0 || progress.bytes >= self.config.max_bytes => return None,
             (Some(sweep), _) => sweep.place()?,
             // The next giver may have pins that are still in flight from the last one.
-            (None, Some(balance)) => match balance.place()? {
+            (None, Some(mover)) => match mover.place()? {
                 (_, None) if !moves.is_empty() => return None,
                 (giver, after) => (Source::Allocated(giver), after),
             },
@@ -227,12 +203,12 @@ impl Planner {
 
     /// Returns whether the planner needs to know the copies of `pin`, which is on the page.
     pub fn concerns(&self, pin: &Pin) -> bool {
-        let Work { sweep, balance, moves, liveness, .. } = &self.work;
+        let Work { sweep, moves, liveness, .. } = &self.work;
         // A sweep goes on counting a pin as stuck while it is being rescued.
         (!moves.contains_key(&pin.key()) || (sweep.is_some() && self.work.rescues.contains(&pin.key())))
-            && match (sweep, balance) {
-                (Some(sweep), _) => sweep.concerns(pin, liveness),
-                (None, balance) => balance.as_ref().is_some_and(|balance| balance.concerns(pin)),
+            && match sweep {
+                Some(sweep) => sweep.concerns(pin, liveness),
+                None => self.work.mover().is_some_and(|mover| mover.concerns(pin)),
             }
     }
 
@@ -249,7 +225,7 @@ impl Planner {
         let handled = surveyed.iter().take_while(|found| {
             let is_handled = match self.work.sweep {
                 Some(_) => self.sweep_pin(now, found, &mut repairs),
-                None => self.balance_pin(now, found, &mut repairs),
+                None => self.move_pin(now, found, &mut repairs),
             };
             reached = is_handled.then(|| found.pin.key()).or(reached.take());
             is_handled
@@ -258,12 +234,14 @@ impl Planner {
         let work = &mut self.work;
         if is_whole || reached.is_some() {
             let key = if is_whole { last } else { reached };
-            match (&mut work.sweep, &mut work.balance) {
-                (Some(sweep), _) => sweep.advance(key),
-                (None, balance) => balance.iter_mut().for_each(|balance| balance.advance(key.clone())),
+            if let Some(sweep) = &mut work.sweep {
+                sweep.advance(key);
+            } else if let Some(mover) = work.mover_mut() {
+                mover.advance(key);
             }
         }
         work.end_sweep_if_done(now);
+        work.end_spreading_if_done(now);
         (repairs, is_whole)
     }
 
@@ -336,14 +314,11 @@ impl Planner {
     }
 
     /// Returns false if the pin has to wait for the budget.
-    fn balance_pin(&mut self, now: UnixMillis, found: &PinCopies, repairs: &mut Vec<Repair>) -> bool {
+    fn move_pin(&mut self, now: UnixMillis, found: &PinCopies, repairs: &mut Vec<Repair>) -> bool {
         if !self.can_afford(1, found.size) {
             return false;
         }
-        if let Some(balance) = &mut self.work.balance
-            && let Some((giver, _)) = balance.place()
-            && let Some(taker) = balance.offer(found)
-        {
+        if let Some(Swap { giver, taker }) = self.work.mover_mut().and_then(|mover| mover.offer(found)) {
             // The giver comes last, so it is the one that goes.
             let others = found.pin.allocations.iter().copied().filter(|peer| *peer != giver);
             repairs
@@ -351,109 +326,5 @@ impl Planner {
             self.work.begin_move(now, found, vec![taker]);
         }
         true
-    }
-}
-
-impl Work {
-    fn observe(
-        &mut self,
-        now: UnixMillis,
-        situation: &Situation,
-        liveness: LivenessOfPeers,
-        is_rebalancing: bool,
-    ) {
-        let mut sources = BTreeSet::new();
-        let mut is_news = liveness != self.liveness;
-        self.misfits.retain(|peer, _| liveness.of(peer).is_up());
-        for (peer, seen) in &situation.peers {
-            if seen.pins > 0 && !liveness.of(peer).keeps_pins() {
-                sources.insert(Source::Allocated(*peer));
-                // Its pins may have fewer copies than those that the sweep has reached.
-                self.sweep.take_if(|_| self.liveness.of(peer).keeps_pins());
-            }
-            if seen.misfits > 0 && seen.state.is_up() {
-                let (count, some_left) = self.misfits.entry(*peer).or_default();
-                if std::mem::replace(count, seen.misfits) != seen.misfits {
-                    *some_left = true;
-                    is_news = true;
-                    self.sweep.iter_mut().for_each(|sweep| sweep.add_misfits(*peer));
-                }
-                sources.extend(some_left.then_some(Source::Misfits(*peer)));
-            }
-        }
-        // Pins in flight are irregular too.
-        sources.extend((situation.irregular > 0 && self.moves.is_empty()).then_some(Source::Irregular));
-        let is_own_doing = |source: &Source| *source == Source::Irregular && self.balance.is_some();
-        if is_news
-            || sources
-                .difference(&self.sources)
-                .any(|new| !is_own_doing(new) && !matches!(new, Source::Misfits(_)))
-        {
-            self.sweep_due = now;
-            self.idle_sweeps = 0;
-        }
-        if !is_rebalancing || liveness != self.liveness {
-            self.balance = None;
-        }
-        if is_rebalancing && !self.is_rebalancing {
-            self.surveyed = None;
-        }
-        if self.sweep.is_none() && self.moves.is_empty() && self.balance.is_none() {
-            let stuck =
-                if sources.is_empty() { Vec::new() } else { std::mem::take(&mut self.progress.stuck) };
-            self.progress = Progress { stuck, ..Progress::default() };
-            self.busy_since = None;
-        }
-        self.last_busy = self.last_busy.max((!self.moves.is_empty()).then_some(now));
-        self.progress.busy_for = self.busy_since.map(|since| now.since(since)).unwrap_or_default();
-        self.liveness = liveness;
-        self.sources = sources;
-        self.is_rebalancing = is_rebalancing;
-    }
-
-    fn is_sweep_due(&self, now: UnixMillis) -> bool {
-        self.sweep.is_none() && !self.sources.is_empty() && now >= self.sweep_due
-    }
-
-    fn may_begin_balance(&self, now: UnixMillis) -> bool {
-        // The fills count a copy that is about to go, and for a moment one that has gone. But some pins stay stuck.
-        let has_settled = self.last_busy.is_none_or(|at| now.since(at) >= SURVEY_LASTS)
-            && (!self.sources.contains(&Source::Irregular) || self.idle_sweeps > 5);
-        self.is_rebalancing
-            && has_settled
-            && self.balance.is_none()
-            && self.sweep.is_none()
-            && self.moves.is_empty()
-    }
-
-    fn sweep_soon(&mut self, now: UnixMillis) {
-        self.sweep_due = self.sweep_due.min(now.plus(SWEEPS.first));
-        self.idle_sweeps = 0;
-    }
-
-    fn end_sweep_if_done(&mut self, now: UnixMillis) {
-        if let Some(sweep) = self.sweep.take_if(|sweep| sweep.place().is_none()) {
-            self.idle_sweeps = if sweep.has_acted { 1 } else { self.idle_sweeps + 1 };
-            self.sweep_due = now.plus(SWEEPS.after(self.idle_sweeps));
-            self.progress.stuck = sweep.stuck;
-        }
-    }
-
-    fn begin_move(&mut self, now: UnixMillis, found: &PinCopies, targets: Vec<PeerId>) {
-        targets.iter().for_each(|target| self.spaces.reserve(target, found.size_on(target)));
-        let size = targets.iter().map(|target| found.size_on(target)).max().unwrap_or(found.size);
-        self.progress.copies += targets.len() as u64;
-        self.progress.bytes = self.progress.bytes.saturating_add(size.saturating_mul(targets.len() as u64));
-        self.busy_since.get_or_insert(now);
-        self.moves.insert(found.pin.key(), Move { began: now, size, targets });
-    }
-
-    fn end_move(&mut self, key: &PinKey) -> Option<Move> {
-        self.rescues.remove(key);
-        let ended = self.moves.remove(key)?;
-        self.progress.copies -= ended.targets.len() as u64;
-        self.progress.bytes =
-            self.progress.bytes.saturating_sub(ended.size.saturating_mul(ended.targets.len() as u64));
-        Some(ended)
     }
 }

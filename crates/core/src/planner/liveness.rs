@@ -61,6 +61,11 @@ impl Situation {
         offering.filter_map(|(peer, seen)| Some((seen.candidacy?, *peer))).min().map(|(_, peer)| peer)
     }
 
+    /// Returns whether `peer` is known, and neither drains nor is retired.
+    pub fn stays(&self, peer: &PeerId) -> bool {
+        self.peers.get(peer).is_some_and(|seen| !seen.is_leaving)
+    }
+
     /// Returns whether fewer than half of the trusted peers run. Those that an operator has given up do not count.
     pub fn is_cut_off(&self) -> bool {
         let trusted = self.peers.values().filter(|seen| seen.is_trusted);
@@ -111,6 +116,10 @@ pub(super) struct LivenessOfPeers(pub(super) BTreeMap<PeerId, Liveness>);
 impl LivenessOfPeers {
     pub(super) fn of(&self, peer: &PeerId) -> Liveness {
         self.0.get(peer).copied().unwrap_or(Liveness::Away)
+    }
+
+    pub(super) fn stays(&self, peer: &PeerId) -> bool {
+        self.of(peer) == Liveness::Staying
     }
 
     /// Lists the peers that are expected back. One that has just stopped still has a valid ping, but no longer `answers`.

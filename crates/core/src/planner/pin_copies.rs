@@ -45,6 +45,11 @@ impl PinCopies {
         self.copies.get(peer) == Some(&CopyState::Complete)
     }
 
+    /// Returns whether the copies of all holders are complete.
+    pub(super) fn is_settled(&self) -> bool {
+        self.pin.allocations.iter().all(|peer| self.is_complete_on(peer))
+    }
+
     /// Lists the peers whose copies are complete.
     pub fn sources(&self) -> impl Iterator<Item = &PeerId> {
         self.copies.keys().filter(|peer| self.is_complete_on(peer))

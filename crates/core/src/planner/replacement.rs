@@ -52,7 +52,30 @@ impl Case<'_> {
         if takers.is_empty() {
             return self.reason_to_expect_taker().map(Step::Stuck);
         }
+        if self.awaits_better_taker(&takers) {
+            return Some(Step::Stuck(Obstacle::HolderAway));
+        }
         Some(Step::Widen(takers))
+    }
+
+    /// A drain lacks no copy. So it waits for a silent peer, if `takers` would lower the spread or pass over a peer that the user named.
+    fn awaits_better_taker(&self, takers: &[PeerId]) -> bool {
+        let is_drained = |peer| {
+            self.liveness(peer) == Liveness::Leaving { is_up: true } && self.found.is_complete_on(peer)
+        };
+        let named = &self.found.pin.named;
+        if self.going.is_empty()
+            || !self.going.iter().all(is_drained)
+            || takers.iter().all(|taker| named.contains(taker))
+        {
+            return false;
+        }
+        let tags = &self.rule.spaces.tags;
+        let holders = [self.keepers.as_slice(), takers].concat();
+        let lowers_spread = tags.spread(&holders) < tags.spread(&self.found.pin.allocations);
+        self.absent_takers()
+            .iter()
+            .any(|peer| named.contains(peer) || (lowers_spread && tags.raises_spread(peer, &holders)))
     }
 
     /// A silent holder may have the only complete copy, so only those go that are known to lack one.
@@ -118,7 +141,7 @@ impl Case<'_> {
         });
         // They are not ruled out, because two Kubos may have a path that their peers lack.
         let cut_off = Vec::from_iter(
-            candidates.iter().copied().filter(|peer| self.rule.reaches_no_source(self.found, peer)),
+            candidates.iter().copied().filter(|peer| spaces.is_cut_off(peer, self.found.sources())),
         );
         let occasion = Occasion {
             staying,

@@ -94,15 +94,11 @@ impl Rule<'_> {
         match found.copies.get(peer) {
             Some(CopyState::NoRoom) => true,
             Some(CopyState::NotFetched { attempts }) if found.has_source() && *attempts >= ATTEMPTS => true,
-            Some(CopyState::Fetching | CopyState::NotFetched { .. }) => self.reaches_no_source(found, peer),
+            Some(CopyState::Fetching | CopyState::NotFetched { .. }) => {
+                self.spaces.is_cut_off(peer, found.sources())
+            }
             Some(CopyState::Complete) | None => false,
         }
-    }
-
-    /// Returns whether there are complete copies, but all on peers that `peer` cannot call.
-    pub(super) fn reaches_no_source(&self, found: &PinCopies, peer: &PeerId) -> bool {
-        let Some(space) = self.spaces.peers.get(peer) else { return false };
-        found.has_source() && found.sources().all(|source| space.cut_off_from.contains(source))
     }
 }
 

@@ -2,8 +2,14 @@
 //! list such pins.
 
 use super::{Obstacle, Stuck, liveness::LivenessOfPeers};
-use crate::{PeerId, Pin, PinKey, pinset::holder_sets::HolderSet};
-use std::collections::{BTreeSet, VecDeque};
+use crate::{Backoff, PeerId, Pin, PinKey, pinset::holder_sets::HolderSet};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    time::Duration,
+};
+
+/// The pauses between passes that change nothing, while pins are stuck.
+pub(super) const PAUSES: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_mins(10) };
 
 /// A list of pins, in key order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

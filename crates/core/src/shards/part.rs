@@ -56,7 +56,12 @@ impl Part {
         let PinOptions { replication, origins, .. } = record.options.clone();
         let options =
             PinOptions { replication, origins, name: self.kind.name().to_owned(), ..Default::default() };
-        let pin = Pin { options, allocations: holders, ..Pin::new(self.cid) };
+        let pin = Pin {
+            options,
+            allocations: holders,
+            named: record.options.user_allocations.clone(),
+            ..Pin::new(self.cid)
+        };
         Claim { size: Some(self.size), ..Claim::new(record.owner(), pin) }
     }
 }
@@ -69,6 +74,7 @@ impl Record {
         let pin = Pin {
             options,
             allocations: whole.allocations.clone(),
+            named: self.options.user_allocations.clone(),
             depth: whole.depth,
             ..Pin::new(whole.cid)
         };

@@ -6,5 +6,6 @@ mod healing;
 mod moving_pins;
 mod ordinary_acts;
 mod safety;
+mod sites;
 pub(crate) mod snapshots;
 mod three_peers;

@@ -56,6 +56,10 @@ pub(super) struct Peer {
 }
 
 impl Peer {
+    pub(super) fn takes_pins(&self) -> bool {
+        !self.is_draining && self.used < self.capacity
+    }
+
     pub(super) fn clock(&self, seconds: u64) -> UnixMillis {
         UnixMillis(self.skew.0 + seconds * self.skew.1)
     }

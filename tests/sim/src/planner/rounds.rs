@@ -25,6 +25,8 @@ impl World {
         if self.peers[me].planner.observe(now, &situation) != Role::Plans {
             return Ok(());
         }
+        let is_poorly_spread = self.is_any_poorly_spread(me);
+        self.peers[me].planner.observe_spread(now, is_poorly_spread);
         if self.peers[me].planner.wants_survey(now) {
             let sets =
                 BTreeSet::from_iter((0..self.pins.len()).filter_map(|pin| HolderSet::of(&self.pin(me, pin))));
@@ -58,6 +60,29 @@ impl World {
         }
         self.is_rebalancing &= !self.peers[me].planner.is_balanced();
         Ok(())
+    }
+
+    pub(super) fn is_any_poorly_spread(&self, me: usize) -> bool {
+        let tags = self.tags();
+        if !tags.differ() {
+            return false;
+        }
+        let takes_pins = |other: &usize| self.hears(me, *other) && self.peers[*other].takes_pins();
+        let takers = Vec::from_iter((0..self.peers.len()).filter(takes_pins).map(|peer| self.ids[peer]));
+        // The sets are slow to make, so this leaves out the pins that are in as many regions as they may have holders.
+        let may_be_poor =
+            |pin: &usize| self.regions(&self.peers[me].pinset[*pin].holders) < self.pins[*pin].factors.1;
+        let mut sets =
+            (0..self.pins.len()).filter(may_be_poor).filter_map(|pin| HolderSet::of(&self.pin(me, pin)));
+        sets.any(|set| set.is_placed_by_cluster && tags.is_poorly_spread(&set, &takers))
+    }
+
+    /// Counts the regions of `holders`.
+    pub(super) fn regions(&self, holders: &[usize]) -> usize {
+        let regions = holders
+            .iter()
+            .fold(0_u8, |regions, holder| regions | 1 << self.peers[*holder].region.unwrap_or(0));
+        regions.count_ones() as usize
     }
 
     fn hears(&self, me: usize, other: usize) -> bool {
@@ -119,7 +144,7 @@ impl World {
                     free: peer.capacity.saturating_sub(peer.used),
                     held: Some(peer.copies.difference(&peer.surplus).map(|pin| self.pins[*pin].size).sum()),
                     is_measuring: false,
-                    takes_pins: !peer.is_draining && peer.used < peer.capacity,
+                    takes_pins: peer.takes_pins(),
                     may_confirm: true,
                 };
                 (self.ids[other], space)
@@ -198,6 +223,16 @@ impl World {
         );
         if !added.is_empty() {
             self.widened.push(before.holders.iter().filter(|peer| self.peers[**peer].is_running).count());
+        }
+
+        let is_sound =
+            |peer: &usize| self.reaches(me, *peer) && !self.peers[*peer].is_draining && has_copy(&peer);
+        if !self.is_rebalancing
+            && before.holders.iter().all(is_sound)
+            && self.regions(&holders) > self.regions(&before.holders)
+        {
+            self.summary.ideal += self.pins[pin].size;
+            self.summary.spread_again += 1;
         }
 
         let could_take = |(number, peer): (usize, &super::peer::Peer)| {

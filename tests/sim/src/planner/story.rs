@@ -2,7 +2,7 @@
 
 use super::{
     Summary,
-    world::{BANDWIDTH, GRACE, PING_LIFETIME, TICK, World},
+    world::{BANDWIDTH, Content, GRACE, PING_LIFETIME, TICK, World},
 };
 use crate::simulation::Trace;
 use anyhow::{Result, bail, ensure};
@@ -207,10 +207,10 @@ impl World {
                 self.pins[number].pin.named.iter().copied().all(stays),
                 "pin {number} has left the peer that a user named"
             );
-            let regions = |holders: &[usize]| {
-                BTreeSet::from_iter(holders.iter().map(|holder| self.peers[*holder].region)).len()
-            };
-            ensure!(regions(&after.holders) >= regions(&before.holders), "pin {number} is in fewer regions");
+            ensure!(
+                self.regions(&after.holders) >= self.regions(&before.holders),
+                "pin {number} is in fewer regions"
+            );
         }
         // The spread over regions can keep one region fuller than another. Then the ideal is the shortest way to that end.
         if has_regions {
@@ -241,8 +241,24 @@ impl World {
                 |holder: &usize| self.peers[*holder].copies.contains(pin) && !self.peers[*holder].is_draining;
             let is_whole =
                 copies == wanted && version.holders.len() == wanted && version.holders.iter().all(is_held);
-            (copies > 0 && !is_whole) || running.iter().any(|peer| peer.pinset[*pin] != *version)
+            (copies > 0 && !is_whole)
+                || (is_whole && self.lacks_region(*pin, &version.holders))
+                || running.iter().any(|peer| peer.pinset[*pin] != *version)
         })
+    }
+
+    /// Returns whether the cluster has placed a pin, and could have it in one more region.
+    fn lacks_region(&self, pin: usize, holders: &[usize]) -> bool {
+        let Content { pin, size, factors: (_, max), .. } = &self.pins[pin];
+        let adds_region = |taker: usize| {
+            let peer = &self.peers[taker];
+            peer.takes_pins()
+                && peer.used + size < peer.capacity
+                && self.regions(&[holders, &[taker]].concat()) > self.regions(holders)
+        };
+        let may_improve =
+            self.peers[0].region.is_some() && pin.is_placed_by_cluster() && self.regions(holders) < *max;
+        may_improve && self.running().into_iter().any(adds_region)
     }
 
     /// Waits for the grace period and the work, and checks that every pin is whole and that nothing moves any more.
@@ -250,7 +266,10 @@ impl World {
         // At worst the copies come one after the other, in rounds of a few steps each.
         let rounds =
             self.summary.ideal / self.peers[0].config.max_bytes.min(1000 * self.peers[0].config.max_copies);
-        let deadline = self.now + GRACE + SLACK + self.summary.ideal / BANDWIDTH + 4 * TICK * rounds;
+        let work = self.summary.ideal / BANDWIDTH + 4 * TICK * rounds;
+        // What healing has put into too few regions moves once more, after a grace period of its own.
+        let turns = if self.peers[0].region.is_some() { 2 } else { 1 };
+        let deadline = self.now + turns * (GRACE + work) + SLACK;
         while self.is_rebalancing || self.unfinished().is_some() {
             if self.now > deadline {
                 let pin =
@@ -269,7 +288,9 @@ impl World {
         ensure!(self.summary.repairs == repairs, "pins move although all are whole");
         let is_lost = |pin| self.peers.iter().all(|peer| !peer.copies.contains(&pin));
         ensure!(
-            self.reads == reads || (0..self.pins.len()).any(is_lost),
+            self.reads == reads
+                || self.is_any_poorly_spread(self.running()[0])
+                || (0..self.pins.len()).any(is_lost),
             "the planner works although all pins are whole"
         );
         Ok(())

@@ -122,6 +122,7 @@ impl World {
         let mut pin =
             Pin::new(Cid::try_from([&[1, 0x55, 0, 4], &u32::try_from(number)?.to_be_bytes()[..]].concat())?);
         pin.options.replication = ReplicationFactors { min: min as i32, max: max as i32 };
+        pin.is_named_complete = true;
         pin.named.extend(self.dice.chance(5).then(|| self.ids[holders[0]]));
         for holder in &holders {
             self.peers[*holder].copies.insert(number);

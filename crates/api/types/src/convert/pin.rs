@@ -73,6 +73,7 @@ impl TryFrom<Pin> for CorePin {
             options,
             timestamp: stored(pin.timestamp, "timestamp")?,
             created: pin.created.and_then(to_nanos),
+            is_named_complete: false,
             is_claimed: false,
             lineage: cluster_core::pin::Lineage::default(),
         })

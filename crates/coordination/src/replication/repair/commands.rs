@@ -2,9 +2,10 @@
 
 use super::{RepairService, survey::Answers};
 use cluster_core::{
-    PeerId, PinKey,
+    PeerId,
     pinset::counters::Counters,
-    planner::{Balance, PageRequest, Situation, Source},
+    placement::PeerSpaces,
+    planner::{Balance, Mover, PageRequest, Situation, Source, SpreadScope, Spreading, Swap},
     ports::{
         ConsistencyApi,
         cluster_api::ApiError,
@@ -40,7 +41,10 @@ impl RepairService {
             Order::Drain(peer) => self.begin_drain(self.require_known(&situation, peer)?).await,
             Order::Undrain(peer) => self.end_drain(self.require_known(&situation, peer)?).await,
             Order::Rebalance => {
-                self.begin_balance(&situation, &self.ask(&situation, |_| true).await)?;
+                Self::begin_balance(
+                    &situation,
+                    self.spaces(&situation, &self.ask(&situation, |_| true).await),
+                )?;
                 self.tables.set::<Rebalancing>((), true).await
             }
             Order::StopRebalance => self.tables.set::<Rebalancing>((), false).await,
@@ -57,9 +61,8 @@ impl RepairService {
         if is_known { Ok(peer) } else { Err(ApiError::UnknownPeer(peer.into())) }
     }
 
-    fn begin_balance(&self, situation: &Situation, answers: &Answers) -> Result<Balance, ApiError> {
-        let stays = |peer: &PeerId| situation.peers.get(peer).is_some_and(|seen| !seen.is_leaving);
-        let balance = Balance::new(self.spaces(situation, answers), stays);
+    fn begin_balance(situation: &Situation, spaces: PeerSpaces) -> Result<Balance, ApiError> {
+        let balance = Balance::new(spaces, |peer| situation.stays(peer));
         if balance.held().len() < 2 {
             let cause =
                 "that takes two running, trusted peers that neither drain nor run Go IPFS Cluster".to_owned();
@@ -71,31 +74,21 @@ impl RepairService {
     pub(super) async fn simulate_rebalance(&self) -> Result<RebalancePlan, ApiError> {
         self.require_overview("rebalance").await?;
         let (counters, situation, answers) = self.once_measured().await?;
-        let mut balance = self.begin_balance(&situation, &answers)?;
-        let mut plan = RebalancePlan::default();
         let spaces = self.spaces(&situation, &answers);
-        // Nothing moves, so a later pass would come across the same copies again.
-        let hasher = RandomState::new();
-        let mut moved = HashSet::new();
-        while let Some((giver, after)) = balance.place() {
-            let (keys, last) =
-                self.page(PageRequest { source: Source::Allocated(giver), after, limit: PAGE }).await?;
-            let name = |key: &PinKey| hasher.hash_one((giver, key));
-            let pins = self
-                .pinset
-                .pins_of(keys.into_iter().filter(|key| !moved.contains(&name(key))).collect())
-                .await?;
-            let pins = pins.into_iter().map(|(pin, _)| pin).filter(|pin| balance.concerns(pin)).collect();
-            let mut surveyed = self.ask_holders(pins, &situation).await;
-            self.ask_about_sharing(&mut surveyed, &spaces, Some(giver)).await;
-            for found in &surveyed {
-                let Some(taker) = balance.offer(found) else { continue };
-                moved.insert(name(&found.pin.key()));
-                plan.copies += 1;
-                plan.bytes = plan.bytes.saturating_add(found.size_on(&taker));
-            }
-            balance.advance(last);
-        }
+        let (_, sets) = self.counters_and_sets().await?;
+        let mut plan = RebalancePlan::default();
+        let mut spreading =
+            Spreading::new(spaces.clone(), &sets, SpreadScope::All, |peer| situation.stays(peer));
+        let mut dry_run = DryRun {
+            service: self,
+            situation: &situation,
+            spaces: &spaces,
+            hasher: RandomState::new(),
+            moved: HashSet::new(),
+        };
+        dry_run.count_moves(&mut spreading, &mut plan).await?;
+        let mut balance = Self::begin_balance(&situation, spreading.into_spaces())?;
+        dry_run.count_moves(&mut balance, &mut plan).await?;
         let living = self.living(&situation, &answers, &[]).await;
         let sharded = Box::pin(self.judge_sharded(&living)).await?;
         plan.peers = balance
@@ -117,5 +110,38 @@ impl RepairService {
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
+    }
+}
+
+/// Goes through the pins as the planner would, and moves nothing.
+struct DryRun<'a> {
+    service: &'a RepairService,
+    situation: &'a Situation,
+    spaces: &'a PeerSpaces,
+    hasher: RandomState,
+    /// Hashes of the copies that were counted, each a holder and a key. A later pass comes across them again.
+    moved: HashSet<u64>,
+}
+
+impl DryRun<'_> {
+    async fn count_moves(&mut self, mover: &mut dyn Mover, plan: &mut RebalancePlan) -> Result<(), ApiError> {
+        let service = self.service;
+        while let Some((holder, after)) = mover.place() {
+            let (mut keys, last) =
+                service.page(PageRequest { source: Source::Allocated(holder), after, limit: PAGE }).await?;
+            keys.retain(|key| !self.moved.contains(&self.hasher.hash_one((holder, key))));
+            let pins = service.pinset.pins_of(keys).await?.into_iter().map(|(pin, _)| pin);
+            let pins = pins.filter(|pin| mover.concerns(pin)).collect();
+            let mut surveyed = service.ask_holders(pins, self.situation).await;
+            service.ask_about_sharing(&mut surveyed, self.spaces, Some(holder)).await;
+            for found in &surveyed {
+                let Some(Swap { giver, taker }) = mover.offer(found) else { continue };
+                self.moved.insert(self.hasher.hash_one((giver, found.pin.key())));
+                plan.copies += 1;
+                plan.bytes = plan.bytes.saturating_add(found.size_on(&taker));
+            }
+            mover.advance(last);
+        }
+        Ok(())
     }
 }

@@ -18,7 +18,12 @@ pub(super) struct Living {
 impl Living {
     /// Returns the set that stands for pins on every peer.
     pub(super) fn everywhere(&self) -> HolderSet {
-        HolderSet { peers: self.hold_all.clone(), min: 1, max: self.hold_all.len().max(1) }
+        HolderSet {
+            peers: self.hold_all.clone(),
+            min: 1,
+            max: self.hold_all.len().max(1),
+            is_placed_by_cluster: false,
+        }
     }
 
     /// Counts the copies of a pin, without those on the peers that are `lacking` it.

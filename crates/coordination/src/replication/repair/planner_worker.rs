@@ -1,6 +1,6 @@
 //! The worker of the planner's state machine. Every peer runs it, and on all but one it only watches the pings.
 
-use super::RepairService;
+use super::{RepairService, spread_watch::SpreadWatch};
 use crate::pinset_reader::pages::PINS_PER_CALL;
 use cluster_core::{
     Backoff, Pin, PinKey,
@@ -36,6 +36,7 @@ struct Worker {
     counters: Counters,
     /// The batch of the store that the counters are from, and until when they are used even if there is a newer one.
     counted: Option<(u64, Instant)>,
+    spread: SpreadWatch,
     /// The version of each pin that the planner has just looked at. A repair is made only to that version.
     versions: HashMap<PinKey, Etag>,
 }
@@ -45,9 +46,15 @@ impl RepairService {
     pub fn plan(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let planner = Planner::new(self.config.clone());
-            let (counters, counted, versions) = Default::default();
-            let mut worker =
-                Worker { repairs: self, planner, role: Role::StandsBy, counters, counted, versions };
+            let mut worker = Worker {
+                repairs: self,
+                planner,
+                role: Role::StandsBy,
+                counters: Counters::default(),
+                counted: None,
+                spread: SpreadWatch::default(),
+                versions: HashMap::new(),
+            };
             let mut pause = DELAYS.max;
             loop {
                 let began = Instant::now();
@@ -73,6 +80,8 @@ impl Worker {
     async fn round(&mut self) -> Result<bool, ApiError> {
         let Some(situation) = self.observe().await? else { return Ok(false) };
         let repairs = self.repairs.clone();
+        let is_poorly_spread = self.spread.check(&repairs, &situation).await?;
+        self.planner.observe_spread(steady_now(), is_poorly_spread);
         if self.planner.wants_survey(steady_now()) {
             let spaces = repairs.spaces_and_paths(&situation).await;
             self.planner.on_survey(steady_now(), spaces, &repairs.counters_and_sets().await?.1);

@@ -333,7 +333,11 @@ fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut Sha
         // Another version may have given the shard higher factors.
         let peers = found.set.as_ref().unwrap_or(&everywhere).peers.clone();
         let max = usize::try_from(factors.max).unwrap_or(everywhere.max);
-        living.judge(&HolderSet { peers, min, max }, &found.lacking, &found.surplus)
+        living.judge(
+            &HolderSet { peers, min, max, is_placed_by_cluster: false },
+            &found.lacking,
+            &found.surplus,
+        )
     };
     let unclaimed = std::iter::repeat_n(none, total.saturating_sub(parts.len() as u64) as usize);
     let all = Vec::from_iter(parts.iter().map(judge).chain(unclaimed));

@@ -49,6 +49,7 @@ impl Draft<'_> {
         // Only the derived pin has holders and a lineage.
         claim.pin.allocations.clear();
         claim.pin.named.clear();
+        claim.pin.is_named_complete = false;
         claim.pin.options.user_allocations.clear();
         claim.pin.lineage = Lineage::default();
         self.claims.retain(|other| other.owner != claim.owner || other.request != claim.request);

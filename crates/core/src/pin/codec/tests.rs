@@ -94,6 +94,7 @@ fn through_go(value: &[u8], change: impl FnOnce(&mut OptionsMessage)) -> Vec<u8>
     let mut message = PinMessage::decode(value).unwrap();
     change(message.options.as_mut().unwrap());
     PinMessage {
+        is_named_complete: false,
         is_claimed: false,
         created: 0,
         shard_size: 0,

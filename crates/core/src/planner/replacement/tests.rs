@@ -2,7 +2,7 @@ use crate::{
     Cid, PeerId, Pin, ReplicationFactors,
     placement::{self, Occasion, PeerSpace, PeerSpaces, Spread},
     planner::{
-        CopyState, PinCopies,
+        CopyState, Obstacle, PinCopies,
         liveness::{Liveness, LivenessOfPeers},
         step::{Rule, Step},
     },
@@ -79,6 +79,31 @@ impl Cluster {
     fn best_spread(&self, staying: &[PeerId], takers: &[PeerId]) -> Spread {
         takers.iter().map(|taker| self.spaces.tags.spread(&[staying, &[*taker]].concat())).max().unwrap()
     }
+}
+
+#[test]
+fn a_drain_waits_for_the_silent_peer_of_its_site_but_healing_does_not() {
+    let (mut cluster, p) = Cluster::new(&["east", "east", "west", "west"]);
+    cluster.pin_on(&[p[0], p[2]], 2);
+    cluster.set(p[3], Liveness::Away);
+    cluster.set(p[2], Liveness::Leaving { is_up: true });
+    assert_eq!(cluster.step(&cluster.pin), Step::Stuck(Obstacle::HolderAway));
+    cluster.set(p[3], Liveness::Lost);
+    assert_eq!(cluster.settled(), p[..2]);
+    cluster.set(p[3], Liveness::Away);
+    cluster.set(p[2], Liveness::Lost);
+    assert_eq!(cluster.settled(), p[..2]);
+}
+
+#[test]
+fn a_drain_goes_to_a_named_peer_and_waits_for_it() {
+    let (mut cluster, p) = Cluster::new(&["us", "eu", "eu", "eu"]);
+    cluster.pin_on(&p[1..3], 2);
+    cluster.pin.named = p[1..].to_vec();
+    cluster.set(p[2], Liveness::Leaving { is_up: true });
+    assert_eq!(cluster.settled(), [p[1], p[3]]);
+    cluster.set(p[3], Liveness::Away);
+    assert_eq!(cluster.step(&cluster.pin), Step::Stuck(Obstacle::HolderAway));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::{
     protocols::{RPC_PROTOCOL, STREAM_PROTOCOLS},
     routing::{self, LAN_PROTOCOL, WAN_PROTOCOL},
 };
-use cluster_core::{Multiaddr, PeerId};
+use cluster_core::{ClusterSecret, Multiaddr, PeerId};
 
 use libp2p::{
     gossipsub::{Message as GossipMessage, TopicHash},
