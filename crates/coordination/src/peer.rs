@@ -325,7 +325,7 @@ impl Peer {
             roster: roster.clone(),
             tables: tables.clone(),
             network: deps.network.clone(),
-            own_passes: Default::default(),
+            sync_status: sync_status.clone(), own_passes: Default::default(),
         });
         let secrets = Arc::new(SecretService {
             roster: roster.clone(),

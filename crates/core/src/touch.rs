@@ -11,7 +11,7 @@ struct Writer {
     present_since: Option<UnixMillis>,
     /// Since when it may have changes that this peer lacks.
     missed_since: Option<UnixMillis>,
-    was_reached: bool,
+    last_reached: Option<UnixMillis>,
     /// Whether it said that it is in touch, just before it was reached.
     vouches: bool,
 }
@@ -40,7 +40,7 @@ impl Touch {
         let has_new = self.writers.len() < writers.len();
         for (peer, is_present) in writers {
             let new =
-                Writer { present_since: None, missed_since: Some(now), was_reached: false, vouches: false };
+                Writer { present_since: None, missed_since: Some(now), last_reached: None, vouches: false };
             let writer = self.writers.entry(*peer).or_insert(new);
             writer.present_since = is_present.then(|| writer.present_since.unwrap_or(now));
             if !is_present {
@@ -67,7 +67,7 @@ impl Touch {
     pub fn on_asked(&mut self, now: UnixMillis, peer: &PeerId, is_reached: bool) {
         let Some(writer) = self.writers.get_mut(peer) else { return };
         writer.missed_since = (!is_reached).then(|| writer.missed_since.unwrap_or(now));
-        writer.was_reached |= is_reached;
+        writer.last_reached = is_reached.then_some(now).or(writer.last_reached);
         self.has_met |= is_reached;
     }
 
@@ -132,7 +132,10 @@ impl Touch {
         self.list(|writer| writer.missed_since.is_some())
     }
 
-    /// Lists those of them that are still worth waiting for.
+    /// Lists the writers that were reached after `time`.
+pub fn reached_since(&self, time: UnixMillis) -> Vec<PeerId> { self.list(|writer| writer.last_reached > Some(time)) }
+
+/// Lists the missed writers that are still worth waiting for.
     pub fn awaited(&self, now: UnixMillis) -> Vec<PeerId> {
         self.list(|writer| self.is_recent(now, writer.missed_since))
     }
@@ -145,7 +148,7 @@ impl Touch {
     /// Writers that were never reached do not count: the peerstore may name many that are long gone.
     fn is_cut_off(&self, now: UnixMillis) -> bool {
         let is_gone = |writer: &Writer| {
-            writer.was_reached && writer.present_since.is_none() && self.is_recent(now, writer.missed_since)
+            writer.last_reached.is_some() && writer.present_since.is_none() && self.is_recent(now, writer.missed_since)
         };
         self.list(is_gone).len() > 1 + self.list(|writer| writer.present_since.is_some()).len()
     }

@@ -77,7 +77,8 @@ struct State {
     bootstrap: Option<BTreeSet<PeerId>>,
     /// See [`TrustSet::note_contact`].
     is_in_touch: bool,
-    losses_of_contact: u64,
+    /// The writers that others have named since this peer was last in touch, each with who has named it.
+named_by: BTreeMap<PeerId, PeerId>,
     /// Whether this peer knew no other writer at its start, or when it was last in touch. All are new to it then.
     is_finding_its_cluster: bool,
 }
@@ -90,7 +91,7 @@ impl State {
 
     fn is_stranger(&self, peer: &PeerId) -> bool {
         let is_familiar = self.record.familiar.iter().any(|familiar| familiar.contains(peer));
-        self.may_have_missed_rotation() && !is_familiar && !self.vouched.contains_key(peer)
+        self.may_have_missed_rotation() && !is_familiar && !self.vouched.contains_key(peer) && !self.named_by.contains_key(peer)
     }
 }
 
@@ -289,14 +290,11 @@ impl TrustSet {
     /// its knowledge, and so makes only those peers trusted that it has known before.
     pub fn note_contact(&self, is_in_touch: bool, writers: impl IntoIterator<Item = PeerId>) {
         let mut state = self.state.write();
-        state.losses_of_contact += u64::from(state.is_in_touch && !is_in_touch);
         state.is_in_touch = is_in_touch;
         if is_in_touch || state.record.familiar.is_none() {
             let familiar = BTreeSet::from_iter(writers);
             state.is_finding_its_cluster = familiar.is_empty();
-            state.record.familiar = Some(familiar);
-        }
-    }
+            state.record.familiar = Some(familiar); state.named_by.clear(); } }
 
     /// Records the writers that a new peer meets. If it stops before it is in touch, it must not trust everybody at its next start.
     pub fn note_met(&self, writers: impl IntoIterator<Item = PeerId>) {
@@ -311,23 +309,24 @@ impl TrustSet {
         self.state.read().is_in_touch
     }
 
-    /// Counts how often this process has lost contact with the other writers.
-    pub fn losses_of_contact(&self) -> u64 {
-        self.state.read().losses_of_contact
-    }
-
     /// Returns whether another writer may have rotated the secret without this peer's knowledge.
     pub fn may_have_missed_rotation(&self) -> bool {
         self.state.read().may_have_missed_rotation()
     }
 
-    /// Returns whether `peer` is no stranger even while this peer is out of touch.
+    /// Returns whether this peer knew `peer` when it was last in touch, or the operator has named it.
     pub fn is_familiar(&self, peer: &PeerId) -> bool {
         self.state.read().record.familiar.as_ref().is_none_or(|familiar| familiar.contains(peer))
     }
 
-    /// Makes `peer` no stranger, because the operator or a writer has named it.
-    pub fn introduce(&self, peer: PeerId) {
+    /// Makes `peer` no stranger on the word of the writer `by`. That does not make it familiar, because `by` may turn out to be removed.
+pub fn note_named(&self, peer: PeerId, by: PeerId) { self.state.write().named_by.entry(peer).or_insert(by); }
+
+/// Returns the writer on whose [word](TrustSet::note_named) `peer` is no stranger.
+pub fn named_by(&self, peer: &PeerId) -> Option<PeerId> { self.state.read().named_by.get(peer).copied() }
+
+/// Makes `peer` familiar, because the operator has named it.
+fn introduce(&self, peer: PeerId) {
         if let Some(familiar) = self.state.write().record.familiar.as_mut().filter(|all| !all.is_empty()) {
             familiar.insert(peer);
         }

@@ -1,14 +1,14 @@
 //! Makes invitations, and trusts the peers that come with one (reference/access.md#invitations).
 
-use crate::{Tables, roster::Roster};
-use cluster_core::{
+use crate::{SyncStatus,Tables, roster::Roster};
+use cluster_core::{UnixMillis,
     ClusterSecret, Multiaddr, PeerId, access,
     invitation::Invitation,
     keyring::Keyring,
     ports::{Network, cluster_api::ApiError, membership_api::Invited},
     tables::{Invitations, Rows, Write},
 };
-use cluster_runtime::now;
+use cluster_runtime::{now, steady_now};
 use multiaddr::Protocol;
 use parking_lot::Mutex;
 use std::{
@@ -35,8 +35,16 @@ pub(crate) struct InvitationService {
     pub(crate) roster: Arc<Roster>,
     pub(crate) tables: Arc<Tables>,
     pub(crate) network: Arc<dyn Network>,
-    /// The keys of the passes that this process has made, each with how often it had lost contact by then.
-    pub(crate) own_passes: Mutex<BTreeMap<String, u64>>,
+    pub(crate) sync_status: Arc<SyncStatus>,
+/// The passes that this process has made, by key.
+pub(crate) own_passes: Mutex<BTreeMap<String, OwnPass>>, }
+
+/// Which writers this peer was in contact with when it made a pass.
+#[derive(Clone)]
+pub(crate) struct OwnPass {
+    /// By the steady clock.
+    made: UnixMillis,
+    confirmed_by: Vec<PeerId>,
 }
 
 impl InvitationService {
@@ -87,8 +95,9 @@ impl InvitationService {
                 let ended = known.list::<Invitations>().filter(|(_, end)| *end < now());
                 Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
             };
-            self.tables.write(with_ended).await?;
-            self.own_passes.lock().insert(key_of(&pass[..]), self.tables.trust.losses_of_contact());
+            let made = steady_now();
+let confirmed_by = self.tables.write_confirmed(with_ended).await?;
+self.own_passes.lock().insert(key_of(&pass[..]), OwnPass { made, confirmed_by });
         }
         let invitation = Invitation { secret: self.secret()?, peer: self.roster.local, addresses, pass };
         Ok(Invited { word: invitation.word(), notes })
@@ -109,7 +118,7 @@ impl InvitationService {
         let check = |known: &Rows| match known.get::<Invitations>(&key_of(pass)) {
             Some(end) if now() < end => Ok(()),
             _ => {
-                let cause = "it is more than 24 hours old; ask for a new one".to_owned();
+                let cause = "it is more than 24 hours old, or the secret has been rotated since; ask for a new one".to_owned();
                 Err(ApiError::Impossible { what: "use the invitation", cause })
             }
         };
@@ -119,23 +128,34 @@ impl InvitationService {
         self.tables.write(|known| check(known).map(|()| vec![self.tables.vouch(peer)])).await
     }
 
-    /// Fails if `pass` is from before this peer lost contact with the others, and a rotation that it has missed may have cancelled it.
-    async fn check_not_cancelled(&self, pass: &[u8]) -> Result<(), ApiError> {
-        if self.own_passes.lock().get(&key_of(pass)) == Some(&self.tables.trust.losses_of_contact()) {
-            return Ok(());
-        }
-        let in_touch = async {
-            while self.tables.trust.may_have_missed_rotation() {
-                sleep(Duration::from_millis(50)).await;
-            }
-        };
-        let cause = "the inviting peer is out of touch with the other writers, and a rotation of the secret may have \
+    /// Fails if a rotation that this peer has missed may have cancelled `pass`. Any one writer can rotate behind a broken link.
+async fn check_not_cancelled(&self, pass: &[u8]) -> Result<(), ApiError> {
+let own = self.own_passes.lock().get(&key_of(pass)).cloned();
+let in_touch = async {
+    while !self.reaches_all_who_could_cancel(own.as_ref()).await { sleep(Duration::from_millis(200)).await; }
+};
+let cause = "the inviting peer is out of touch with another writer, and a rotation of the secret may have \
                      cancelled the invitation; ask that peer for a new one";
         let refusal = |_| ApiError::Impossible { what: "use the invitation", cause: cause.to_owned() };
         timeout(CONTACT_LIMIT, in_touch).await.map_err(refusal)
     }
 
-    fn is_confirmed(&self, address: &Multiaddr) -> bool {
+    async fn reaches_all_who_could_cancel(&self, own: Option<&OwnPass>) -> bool {
+    let mut writers = BTreeSet::from_iter(self.sync_status.writers().await.into_keys());
+    writers.retain(|writer| !self.roster.is_foreign(writer));
+    match own {
+        // The operator has made the invitation while the other writers were silent already.
+        Some(OwnPass { made, confirmed_by }) => {
+            let returned = self.sync_status.writers_reached_since(*made);
+            writers.retain(|writer| confirmed_by.contains(writer) || returned.contains(writer));
+        }
+        None if self.tables.trust.may_have_missed_rotation() => return false,
+        None => {}
+    }
+    self.sync_status.is_answered_by_all(&writers).await
+}
+
+fn is_confirmed(&self, address: &Multiaddr) -> bool {
         !self
             .network
             .unconfirmed_addresses()

@@ -16,7 +16,7 @@ use crate::{
         peer_query::{PeerQuery, is_unknown},
     },
 };
-use cluster_core::{
+use cluster_core::{UnixMillis,
     PeerId, go_duration,
     keyring::Keyring,
     ports::{Consensus, ConsistencyApi, Network, rpc::CallError},
@@ -156,7 +156,13 @@ impl SyncStatus {
         writers.map(|peer| (peer, roster.state(&peer).is_present())).collect()
     }
 
-    /// Gets the changes of `writer`. Returns whether they have all arrived.
+    /// Lists the writers that have come or returned after `time`, by the steady clock.
+pub(crate) fn writers_reached_since(&self, time: UnixMillis) -> Vec<PeerId> { self.state.touch.lock().reached_since(time) }
+
+/// Returns whether all `writers` answer.
+pub(crate) async fn is_answered_by_all(&self, writers: &BTreeSet<PeerId>) -> bool { self.ask_for_settings(writers).await.len() == writers.len() }
+
+/// Gets the changes of `writer`. Returns whether they have all arrived.
     pub(crate) async fn get_changes(&self, writer: PeerId, changes: Changes) -> Result<bool, CallError> {
         let mut vouches = false;
         let get = async {
@@ -198,7 +204,7 @@ impl SyncStatus {
                 answer => answer?,
             };
         let named = awaited.iter().flatten().filter_map(|peer| peer.parse::<PeerId>().ok());
-        let named = named.inspect(|peer| self.tables.trust.introduce(*peer));
+        let named = named.inspect(|peer| self.tables.trust.note_named(*peer, writer));
         for peer in named.filter(|peer| *peer != self.roster.local && self.roster.is_writer(peer)) {
             self.state.heard_of.lock().insert(peer);
             self.state.touch.lock().on_heard_of(steady_now(), &peer);

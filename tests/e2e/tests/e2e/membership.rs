@@ -9,5 +9,6 @@ mod names;
 mod restriction;
 mod rotation;
 mod rpc_table;
+mod stale_invitations;
 mod untrusted;
 mod volunteers;

@@ -12,7 +12,7 @@ mod getting;
 mod go_shards;
 mod hosting;
 mod inventory;
-mod inviting;
+pub(crate) mod inviting;
 mod kubo_versions;
 mod name_keys;
 mod node_calls;

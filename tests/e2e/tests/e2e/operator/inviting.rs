@@ -28,7 +28,7 @@ fn init(host: &TestPeer, name: &str, word: &str) -> anyhow::Result<Service> {
     )
 }
 
-fn join(host: &TestPeer, name: &str, word: &str) -> Service {
+pub(crate) fn join(host: &TestPeer, name: &str, word: &str) -> Service {
     let mut peer = init(host, name, word).unwrap();
     peer.start().unwrap();
     host.until("it has joined", || Ok(!peer.base().join("join-through").exists())).unwrap();
