@@ -17,11 +17,13 @@ mod ipfs;
 mod name;
 mod peers;
 pub(crate) mod pin;
+mod policy;
 mod repair;
 mod secret;
 mod status;
 mod tenant;
 mod token;
+mod totals;
 mod upload;
 mod watch;
 
@@ -103,7 +105,9 @@ pub(crate) enum Command {
     ///
     /// The fill of a peer is its share of its capacity.
     ///
-    /// Pins keep their spread over tags, and the allocations that a user named.
+    /// It also spreads the pins over the sites that no peer moves by itself, such as imported ones.
+    ///
+    /// Pins keep their policy, their spread, and the allocations that a user named.
     #[command(after_help = "rebalance --dry-run\n\
         rebalance --wait")]
     Rebalance(repair::RebalanceArgs),
@@ -134,7 +138,9 @@ pub(crate) enum Command {
     #[command(after_help = "watch\n\
         --enc json watch --cursor oldest --no-follow")]
     Watch(watch::WatchArgs),
-    /// Show how many pins there are
+    /// Show how many pins and bytes there are
+    ///
+    /// Logical bytes are one copy of the content, and stored bytes all copies. Blocks that pins share count once.
     #[command(after_help = "totals")]
     Totals,
     /// Create, list or revoke tokens with limited rights
@@ -175,7 +181,10 @@ pub(crate) enum Command {
     /// Manage the IPFS daemons
     #[command(subcommand)]
     Ipfs(ipfs::IpfsCommand),
-    /// Change the default replication or the grace period for all peers
+    /// Say where the copies of pins may be, and over what they are spread
+    #[command(subcommand)]
+    Policy(policy::PolicyCommand),
+    /// Change the default replication, the default policy or the grace period for all peers
     #[command(subcommand)]
     Config(config::ConfigCommand),
     /// Store the hosts and credentials of clusters, and switch between them
@@ -223,6 +232,7 @@ pub(crate) async fn run(program: &Program, cli: Cli, mut output: Output) -> Exit
             Command::Pin(_)
                 | Command::Health(_)
                 | Command::Files(_)
+                | Command::Policy(policy::PolicyCommand::Ls)
                 | Command::Peers(peers::PeersCommand::Ls { .. })
         )
     {
@@ -263,7 +273,8 @@ async fn dispatch(session: &mut Session, command: Command) -> Result<(), Failure
         Command::Rebalance(args) => repair::rebalance(session, args).await,
         Command::Repair(command) => repair::repair(session, command).await,
         Command::Watch(args) => watch::watch(session, args).await,
-        Command::Totals => Ok(session.output.object(&session.client.totals().await?)?),
+        Command::Totals => totals::totals(session).await,
+        Command::Policy(command) => policy::policy(session, command).await,
         Command::Recover(args) => status::recover(session, args).await,
         Command::Version => Ok(session.output.object(&session.client.version().await?)?),
         Command::Health(command) => health::health(session, command).await,

@@ -121,6 +121,11 @@ impl Output {
         typed.ok().flatten().unwrap_or_default().trim().to_owned()
     }
 
+    /// Like [`Output::ask`], for a question whose answer is yes or no.
+    pub(crate) async fn agrees(&mut self, lines: &[&str]) -> bool {
+        matches!(&*self.ask(lines).await.to_lowercase(), "y" | "yes")
+    }
+
     /// Writes a line to standard error, after all that was printed before.
     pub(crate) fn note(&mut self, text: &dyn Display) {
         // A failure shows again at the last flush.

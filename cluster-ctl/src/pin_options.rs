@@ -1,14 +1,50 @@
 //! Converts flags to the options of a pin.
 
 use crate::{failure::Failure, output::Output, parse::parse_duration, peer_names::find_peer};
+use clap::{Args, builder::NonEmptyStringValueParser};
 use cluster_client::{
     Client,
-    api_types::{AddedOutput, PeerText, Timestamp},
+    api_types::{AddedOutput, PeerText, Timestamp, core::policy::POLICY_KEY},
 };
 use std::{
     collections::BTreeMap,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
+
+/// The flag that gives a pin its policy.
+#[derive(Debug, Args)]
+pub(crate) struct PolicyArg {
+    /// The policy that says where the copies may be; "none" for none, not even the default one
+    // An unset variable in a script must not send content abroad.
+    #[arg(long = "policy", id = "policy", value_name = "name", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) name: Option<String>,
+}
+
+impl PolicyArg {
+    /// Parses the `pairs` of `--metadata`, and adds the policy.
+    pub(crate) async fn with_metadata(
+        &self,
+        client: &Client,
+        pairs: &[String],
+    ) -> Result<Option<BTreeMap<String, String>>, Failure> {
+        let mut metadata = parse_metadata(pairs)?;
+        let Some(name) = &self.name else { return Ok(metadata) };
+        // Such a peer would take the name for plain metadata, and store the content anywhere.
+        if client.policies().await.is_err_and(|error| error.code() == 404) {
+            return Err(Failure::client(
+                "checking the policy",
+                "the contacted peer knows no policies: upgrade it",
+            ));
+        }
+        metadata.get_or_insert_default().extend([policy_entry(name)]);
+        Ok(metadata)
+    }
+}
+
+/// Returns the entry of the metadata that names a policy.
+pub(crate) fn policy_entry(name: impl Into<String>) -> (String, String) {
+    (POLICY_KEY.to_owned(), name.into())
+}
 
 /// `--replication` outranks the two other flags.
 pub(crate) fn factors(both: i32, apart: (i32, i32)) -> (i32, i32) {

@@ -13,7 +13,7 @@ const DESCRIPTION: &str = "Talks to the REST API of a cluster peer, and shows th
 const SECTIONS: Sections = &[
     ("CONTENT", &["add", "get", "publish", "name", "files"]),
     ("PIN", &["pin", "status", "recover", "watch", "totals"]),
-    ("CLUSTER", &["id", "peers", "config", "followers", "health", "version"]),
+    ("CLUSTER", &["id", "peers", "policy", "config", "followers", "health", "version"]),
     ("MAINTENANCE", &["backup", "rebalance", "repair", "disks", "ipfs", "history"]),
     ("ACCESS", &["token", "tenant", "secret", "deny", "audit"]),
     ("SETUP", &["context", "completions", "man"]),

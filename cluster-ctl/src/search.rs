@@ -1,7 +1,12 @@
 //! The flags that filter and sort a list of pins, such as `--name` and `--order`.
 
-use crate::{failure::Failure, pin_options::parse_metadata};
-use clap::{Arg, ArgGroup, ArgMatches, Args, Command, FromArgMatches, ValueEnum};
+use crate::{
+    failure::Failure,
+    pin_options::{parse_metadata, policy_entry},
+};
+use clap::{
+    Arg, ArgGroup, ArgMatches, Args, Command, FromArgMatches, ValueEnum, builder::NonEmptyStringValueParser,
+};
 use cluster_client::{Order, Search, api_types::NameCondition};
 
 use std::marker::PhantomData;
@@ -19,6 +24,9 @@ pub(crate) struct SearchArgs {
     /// Only pins with this metadata; may be repeated
     #[arg(long = "metadata", value_name = "key=value", group = SEARCH)]
     metadata: Vec<String>,
+    /// Only pins with this policy
+    #[arg(long, value_name = "name", group = SEARCH, value_parser = NonEmptyStringValueParser::new())]
+    policy: Option<String>,
     /// Sort by the time of creation
     #[arg(long, value_name = "order", group = SEARCH)]
     order: Option<OrderArg>,
@@ -95,21 +103,24 @@ enum OrderArg {
 pub(crate) fn beside_cids() -> Failure {
     Failure::client(
         "reading flags",
-        "CIDs cannot be combined with --name, --name-prefix, --name-contains, --metadata or --order",
+        "CIDs cannot be combined with --name, --name-prefix, --name-contains, --metadata, --policy or --order",
     )
 }
 
 /// Builds a `Search` from the flags. Returns `None` if none is set, so that the caller sends the same request as the Go
 /// client.
 pub(crate) fn parse(args: &SearchArgs, filter: &str) -> Result<Option<Search>, Failure> {
-    let SearchArgs { names, metadata, order } = args;
-    if *names.search == Search::default() && metadata.is_empty() && order.is_none() {
+    let SearchArgs { names, metadata, policy, order } = args;
+    if *names.search == Search::default() && metadata.is_empty() && policy.is_none() && order.is_none() {
         return Ok(None);
     }
     Ok(Some(Search {
         filter: (!filter.is_empty()).then(|| filter.to_owned()),
-
-        metadata: parse_metadata(metadata)?.unwrap_or_default().into_iter().collect(),
+        metadata: parse_metadata(metadata)?
+            .into_iter()
+            .flatten()
+            .chain(policy.iter().map(policy_entry))
+            .collect(),
         order: order.map(|order| match order {
             OrderArg::Newest => Order::Newest,
             OrderArg::Oldest => Order::Oldest,

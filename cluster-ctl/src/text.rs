@@ -6,7 +6,10 @@ pub(crate) use cluster_client::api_types::core::text::plain;
 pub(crate) use crate::size::si_size;
 
 use crate::table::Row;
-use cluster_client::api_types::{CidText, Problem};
+use cluster_client::api_types::{
+    CidText, Problem,
+    core::policy::{DEFAULT_SITE, SITE, Tags},
+};
 use std::{
     fmt,
     io::{self, Write},
@@ -71,6 +74,11 @@ pub(crate) fn amount(count: u64, (one, many): (&str, &str)) -> String {
 
 pub(crate) fn pins(count: u64) -> String {
     amount(count, ("pin", "pins"))
+}
+
+/// Returns a peer's site, unless it has the default one.
+pub(crate) fn site_in(tags: &Tags) -> Option<&String> {
+    tags.get(SITE).filter(|site| *site != DEFAULT_SITE)
 }
 
 pub(crate) fn problem_line(problem: &Problem) -> String {

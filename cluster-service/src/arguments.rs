@@ -125,6 +125,9 @@ pub(crate) struct InitArguments {
         conflicts_with_all = ["consensus", "custom_secret", "peers", "source_url"]
     )]
     join: Option<JoinArgument>,
+    /// The site of this peer, such as a town. Copies are spread over sites. It is the value of the tag "group"
+    #[arg(long, value_name = "name", conflicts_with = "source_url", value_parser = cluster_config::site_name)]
+    site: Option<String>,
     /// Overwrite an existing configuration, with its secret, without asking. A copy is kept
     #[arg(long, short)]
     force: bool,
@@ -330,6 +333,7 @@ impl InitArguments {
             credentials_file,
             peers,
             join,
+            site,
             force,
             randomports,
             source_url,
@@ -354,6 +358,7 @@ impl InitArguments {
             credentials_file,
             source_url,
             join,
+            site,
         }))
     }
 }

@@ -77,7 +77,7 @@ pub(super) async fn add(session: &mut Session, args: AddArgs) -> Result<(), Fail
     if args.paths.is_empty() {
         return Err(Failure::client("", "need at least one path"));
     }
-    let mut options = options(&args)?;
+    let mut options = options(&session.client, &args).await?;
     let bound = parse_duration("parsing wait-timeout", &args.wait_timeout)?;
     let selection = args.selection.selection()?;
     let sources: Result<Vec<_>, _> =

@@ -15,16 +15,16 @@ pub(crate) enum ConfigCommand {
     #[command(after_help = "config get\n\
         config get repin_grace_period")]
     Get {
-        /// replication_factor_min, replication_factor_max or repin_grace_period
+        /// replication_factor_min, replication_factor_max, default_policy or repin_grace_period
         key: Option<String>,
     },
     /// Change settings for all peers, without a restart
     ///
-    /// They override each peer's file and variables. The replication factors apply to new pins; "pin edit" changes existing ones.
+    /// They override each peer's file and variables. The factors and the policy apply to new pins; "pin edit" changes existing ones.
     #[command(after_help = "config set replication_factor_min=2 replication_factor_max=3\n\
         config set repin_grace_period=2h")]
     Set {
-        /// The keys are replication_factor_min, replication_factor_max and repin_grace_period
+        /// The keys are replication_factor_min, replication_factor_max, default_policy and repin_grace_period
         #[arg(value_name = "KEY=VALUE", required = true, allow_negative_numbers = true)]
         changes: Vec<String>,
     },

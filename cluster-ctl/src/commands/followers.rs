@@ -76,11 +76,7 @@ async fn open(
     if let Some(path) = file.as_ref().filter(|path| path.with_file_name("identity.json").exists()) {
         return Err(cannot_write(path, &"that is the folder of a peer; name another"));
     }
-    if !yes
-        && Output::can_ask()
-        && !client.followers().await?.open
-        && !matches!(&*output.ask(&QUESTION).await.to_lowercase(), "y" | "yes")
-    {
+    if !yes && Output::can_ask() && !client.followers().await?.open && !output.agrees(&QUESTION).await {
         return Err(Failure::client("opening the cluster", "nothing was changed"));
     }
     let invitation =

@@ -2,6 +2,7 @@
 
 pub(super) mod content;
 mod dot;
+mod loss;
 mod network;
 mod one_pin;
 
@@ -35,13 +36,17 @@ pub(crate) enum HealthCommand {
     },
     /// Say whether the content is safe
     ///
-    /// The exit status is 0 only if every pin has its minimum of living copies.
+    /// The exit status is 0 only if every pin has its minimum of living copies, and none breaks its policy.
     #[command(after_help = "health content\n\
+        health content --without group=eu\n\
         health content $CID")]
     Content {
         /// Judge only this pin
         #[arg(value_name = "CID")]
         cid: Option<String>,
+        /// Say instead whether every pin would keep a copy if this peer, or all with this tag, were destroyed; may be repeated
+        #[arg(long, value_name = "peer|key=value", conflicts_with = "cid")]
+        without: Vec<String>,
     },
     /// Show whether each pair of peers is direct, relayed or cut
     #[command(after_help = "health network")]
@@ -85,8 +90,11 @@ pub(super) async fn health(session: &mut Session, command: HealthCommand) -> Res
         HealthCommand::Certificates { retry: true } => {
             session.print_all(session.client.retry_certificates().await?).await
         }
-        HealthCommand::Content { cid: None } => content::content(session).await,
-        HealthCommand::Content { cid: Some(cid) } => one_pin::judge(session, &cid).await,
+        HealthCommand::Content { cid: None, without } if without.is_empty() => {
+            content::content(session).await
+        }
+        HealthCommand::Content { cid: None, without } => loss::without(session, &without).await,
+        HealthCommand::Content { cid: Some(cid), .. } => one_pin::judge(session, &cid).await,
         HealthCommand::Network => {
             let health = session.client.network_health().await?;
             Ok(session.output.object(&health)?)

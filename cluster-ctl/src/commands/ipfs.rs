@@ -40,12 +40,12 @@ pub(super) async fn ipfs(session: &mut Session, command: IpfsCommand) -> Result<
     let mut discarding = Ok(());
     if unclaimed {
         let has_any = describe_unclaimed(session, scope(local)).await?;
-        if has_any && !yes && Output::can_ask() {
-            let answer =
-                session.output.ask(&["Really delete the unclaimed blocks? [y/N]"]).await.to_lowercase();
-            if !matches!(&*answer, "y" | "yes") {
-                return Err(Failure::client("collecting garbage", "nothing was changed"));
-            }
+        if has_any
+            && !yes
+            && Output::can_ask()
+            && !session.output.agrees(&["Really delete the unclaimed blocks? [y/N]"]).await
+        {
+            return Err(Failure::client("collecting garbage", "nothing was changed"));
         }
         discarding = discard_unclaimed(session, scope(local)).await;
     }

@@ -150,7 +150,7 @@ pub(super) async fn name(session: &mut Session, command: NameCommand) -> Result<
         }
         NameCommand::Rollback { which, number } => publish::roll_back(session, which, number).await,
         NameCommand::Edit { which, settings, every, yes } => {
-            let settings = NameSettings { every, ..settings_of(settings)? };
+            let settings = NameSettings { every, ..settings_of(&session.client, settings).await? };
             if let Some(keep) = settings.keep.filter(|_| !yes && Output::can_ask()) {
                 confirm_drop(session, &which, keep).await?;
             }
@@ -211,9 +211,9 @@ async fn confirm_drop(session: &mut Session, which: &WhichName, keep: u64) -> Re
         count => format!("{count} versions"),
     };
     lines.push(format!("Really unpin {versions} of {}? [y/N]", which.name));
-    match &*session.output.ask(&Vec::from_iter(lines.iter().map(String::as_str))).await.to_lowercase() {
-        "y" | "yes" => Ok(()),
-        _ => Err(Failure::client("editing the name", "nothing was changed")),
+    match session.output.agrees(&Vec::from_iter(lines.iter().map(String::as_str))).await {
+        true => Ok(()),
+        false => Err(Failure::client("editing the name", "nothing was changed")),
     }
 }
 

@@ -6,14 +6,18 @@ use crate::{
     peer_names::find_peer,
     session::Session,
     table::{Row, Tone},
-    text::{Text, amount, pins, problem_line},
+    text::{Text, amount, pins, problem_line, site_in},
     waiting::Waiting,
 };
 use clap::Subcommand;
 use cluster_client::{
     Multiaddr, PeerAddress, PeerId, Scope,
-    api_types::{AddrText, Drain, Id, Invitation, PeerTrust, Version},
+    api_types::{
+        AddrText, Drain, Id, Invitation, PeerTags, PeerTrust, Version,
+        core::policy::{SITE, Tags},
+    },
 };
+use futures_util::TryStreamExt;
 use indicatif::{BinaryBytes, HumanDuration};
 use std::{
     io::{self, IsTerminal, Write, stdout},
@@ -119,7 +123,9 @@ pub(super) async fn peers(session: &mut Session, command: PeersCommand) -> Resul
     let find =
         async |text: &str| find_peer(&client, text).await.map_err(|e| Failure::client("parsing peer ID", e));
     match command {
-        PeersCommand::Ls { all: true } => list_all(session).await,
+        PeersCommand::Ls { all: true } => list_all(session, true).await,
+        // No script of Go reads a table.
+        PeersCommand::Ls { all: false } if session.output.table().is_some() => list_all(session, false).await,
         PeersCommand::Ls { all: false } => list_members(session).await,
         PeersCommand::Invite { follower, force } => invite(session, follower, force).await,
         PeersCommand::Add { peer, addresses } => {
@@ -152,6 +158,8 @@ struct ListedPeer<'a> {
     id: Id,
     #[serde(skip_serializing_if = "Option::is_none")]
     trust: Option<&'a PeerTrust>,
+    #[serde(skip)]
+    tags: Option<&'a Tags>,
 }
 
 impl Text for ListedPeer<'_> {
@@ -171,6 +179,8 @@ impl Text for ListedPeer<'_> {
         };
         let trust =
             self.trust.map(|trust| format!("{}: {}", if trust.trusted { "yes" } else { "no" }, trust.detail));
+        let other_tags = self.tags.into_iter().flatten().filter(|(key, _)| *key != SITE);
+        let other_tags = other_tags.map(|(key, value)| format!("{key}={value}"));
         // A peer that is down does not say its name.
         let named = match peername.is_empty() {
             true => Row::default().peers("NAME", [id.as_str()]),
@@ -179,6 +189,7 @@ impl Text for ListedPeer<'_> {
         vec![
             named
                 .state("STATE", state)
+                .optional("SITE", self.tags.and_then(site_in))
                 .identifier("ID", id)
                 .optional(
                     "SEES",
@@ -187,18 +198,22 @@ impl Text for ListedPeer<'_> {
                         .filter(|_| error.is_empty())
                         .map(|peers| peers.len().saturating_sub(1)),
                 )
+                .text("TAGS", Vec::from_iter(other_tags).join(" "))
                 .text("TRUSTED", trust.unwrap_or_default())
                 .notes([problem.replace('\n', " ")]),
         ]
     }
 }
 
-async fn list_all(Session { client, output }: &mut Session) -> Result<(), Failure> {
-    // Go peers and tenants get no report.
-    let report = client.trust().await.unwrap_or_default();
+async fn list_all(Session { client, output }: &mut Session, with_trust: bool) -> Result<(), Failure> {
+    // Go peers and tenants get neither the report nor the tags.
+    let report = if with_trust { client.trust().await.ok() } else { None }.unwrap_or_default();
+    let tags: Vec<PeerTags> = async { client.tags().await?.try_collect().await }.await.unwrap_or_default();
     let mut all = client.all_peers().await?;
-    while let Some(id) = all.next().await.transpose()? {
-        output.object(&ListedPeer { trust: report.peers.iter().find(|trust| trust.peer == id.id), id })?;
+    while let Some(id) = all.try_next().await? {
+        let trust = report.peers.iter().find(|trust| trust.peer == id.id);
+        let tags = tags.iter().find(|tagged| tagged.peer == id.id).map(|tagged| &tagged.tags);
+        output.object(&ListedPeer { id, trust, tags })?;
     }
     Ok(())
 }
@@ -209,7 +224,7 @@ async fn list_members(Session { client, output }: &mut Session) -> Result<(), Fa
     let mut listed = Vec::new();
     while let Some(member) = members.next().await.transpose()? {
         listed.push(member.id.clone());
-        output.object(&ListedPeer { id: member, trust: None })?;
+        output.object(&ListedPeer { id: member, trust: None, tags: None })?;
     }
     if stdout().is_terminal()
         && !output.is_json()

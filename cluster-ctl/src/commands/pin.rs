@@ -24,7 +24,7 @@ use add::{PinAddArgs, add_options, follow};
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use cluster_client::{
     IpfsPath, PinMode, Search, TrackerStatus,
-    api_types::{OwnedPin, PeerText, Pin, PinOptions, StoredPin},
+    api_types::{OwnedPin, PeerText, Pin, PinOptions, StoredPin, core::policy::POLICY_KEY},
 };
 use edit::PinEditArgs;
 use futures_util::TryStreamExt;
@@ -48,8 +48,8 @@ pub(crate) enum PinCommand {
     Add(PinAddArgs),
     /// Change some options of a pin, and keep the others
     ///
-    /// With filters instead of a CID, it changes all pins that match, and asks first. --name and --metadata set values; the
-    /// filters for these are --where-name and --where-metadata.
+    /// With filters instead of a CID, it changes all pins that match, and asks first. --name, --metadata and --policy set
+    /// values; the filters for these are --where-name, --where-metadata and --where-policy.
     #[command(after_help = "pin edit --replication 3 $CID\n\
         pin edit --name-prefix logs- --expire-in 30d --dry-run\n\
         pin edit --where-metadata tier=gold --replication 3")]
@@ -298,6 +298,7 @@ impl Text for OwnedPin {
                 .whole("COPIES", copies)
                 .peers("HOLDERS", allocations.iter().flatten().map(PeerText::as_str))
                 .text("TENANTS", owners.join(", "))
+                .optional("POLICY", options.metadata.as_ref().and_then(|metadata| metadata.get(POLICY_KEY)))
                 .time("EXPIRES", options.expire_at)
                 .optional("TYPE", kind)
                 .time("ADDED", self.pin.first_pinned()),

@@ -1,4 +1,4 @@
-//! The commands `status`, `recover` and `totals`.
+//! The commands `status` and `recover`.
 
 mod text;
 
@@ -8,18 +8,10 @@ use crate::{
     parse::parse_cid,
     search::{self, SearchArgs},
     session::Session,
-    text::Text,
 };
 use clap::Args;
-use cluster_client::{
-    Cid, Lines, Scope, Search, StatusFilter, TrackerStatus,
-    api_types::{Totals, VerbosePinInfo},
-};
-use std::{
-    collections::BTreeMap,
-    io::{self, Write},
-    time::Duration,
-};
+use cluster_client::{Cid, Lines, Scope, Search, StatusFilter, TrackerStatus, api_types::VerbosePinInfo};
+use std::{collections::BTreeMap, time::Duration};
 
 /// Flags of `status`.
 #[derive(Debug, Args)]
@@ -182,26 +174,5 @@ pub(super) async fn recover(session: &mut Session, args: RecoverArgs) -> Result<
             let statuses = session.client.recover_all(scope).await?;
             session.print_all(statuses).await
         }
-    }
-}
-
-impl Text for Totals {
-    fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
-        writeln!(out, "pins: {}", self.pins)?;
-        let with_shards = if self.types.contains_key("meta-pin") { " (whole pins and shards)" } else { "" };
-        for (title, unit, totals) in [
-            ("types", "", &self.types),
-            ("statuses on this peer", with_shards, &self.statuses),
-            ("allocations", with_shards, &self.allocations),
-        ] {
-            if totals.is_empty() {
-                continue;
-            }
-            writeln!(out, "{title}{unit}:")?;
-            for (name, total) in totals {
-                writeln!(out, "  > {name:<52} : {total}")?;
-            }
-        }
-        Ok(())
     }
 }

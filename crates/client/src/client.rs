@@ -15,6 +15,7 @@ mod operator;
 mod page;
 mod peers;
 mod pins;
+mod placement;
 mod repairs;
 mod settings;
 mod shards;

@@ -2,6 +2,7 @@
 
 use crate::notation::{AtLeast, DiskMetricName, PositiveDuration, SECOND};
 use cluster_core::metric::DiskMetric;
+use cluster_core::policy::{DEFAULT_SITE, SITE, Selector};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smart_default::SmartDefault;
@@ -44,9 +45,18 @@ pub struct TagsConfig {
     #[serde(with = "PositiveDuration")]
     pub metric_ttl: Duration,
     /// This peer's tags: a name and a value for each.
-    #[default([("group".to_owned(), "default".to_owned())].into())]
+    #[default([(SITE.to_owned(), DEFAULT_SITE.to_owned())].into())]
     #[schemars(extend("missing_in_json" = {}))]
     pub tags: BTreeMap<String, String>,
+}
+
+/// Checks the name of a site, which a policy must be able to name.
+///
+/// # Errors
+/// With a text for the operator.
+pub fn site_name(name: &str) -> Result<String, String> {
+    let tag = format!("{SITE}={name}").parse::<Selector>();
+    tag.map(|tag| tag.value).map_err(|_| "give one name, without a comma".to_owned())
 }
 
 /// Settings of the queue informer.

@@ -129,7 +129,7 @@ pub use format::ConfigFormat;
 pub use gateway::GatewayConfig;
 pub use http_api::{HttpApiConfig, HttpLimits};
 pub use https::{DOMAINS_VARIABLE, HttpsConfig};
-pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig};
+pub use informers::{DiskConfig, InformersConfig, PinqueueConfig, TagsConfig, site_name};
 pub use ipfs_http::IpfsHttpConfig;
 pub use key_change::{KeyChange, KeyError, is_secret_key};
 pub use keyring_file::KeyringFile;

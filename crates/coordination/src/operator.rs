@@ -11,6 +11,7 @@ pub(crate) mod followers;
 pub(crate) mod invitations;
 pub(crate) mod opening;
 pub(crate) mod peer_queries;
+pub(crate) mod policies;
 mod remote_tokens;
 pub(crate) mod restore;
 pub(crate) mod secrets;

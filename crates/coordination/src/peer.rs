@@ -15,8 +15,8 @@ use crate::{
     operator::{
         audit::AuditService, backup::BackupService, content::ContentService, disks::DiskService,
         endpoints::Endpoints, followers::FollowerService, invitations::InvitationService,
-        peer_queries::QueryHandler, restore::RestoreService, settings::SettingsService,
-        takedowns::TakedownService, tokens::TokenService,
+        peer_queries::QueryHandler, policies::PolicyService, restore::RestoreService,
+        settings::SettingsService, takedowns::TakedownService, tokens::TokenService,
     },
     ownership::{
         claims::ClaimService,
@@ -213,6 +213,7 @@ impl Peer {
             content: deps.content.clone(),
             tracker: deps.tracker.clone(),
             reservations: pin_service.reservations.clone(),
+            informers: deps.informers.clone(),
             work: Default::default(),
         });
         let last_copies =
@@ -325,7 +326,8 @@ impl Peer {
             roster: roster.clone(),
             tables: tables.clone(),
             network: deps.network.clone(),
-            sync_status: sync_status.clone(), own_passes: Default::default(),
+            sync_status: sync_status.clone(),
+            own_passes: Default::default(),
         });
         let secrets = Arc::new(SecretService {
             roster: roster.clone(),
@@ -431,7 +433,7 @@ impl Peer {
         let restores = Arc::new(RestoreService {
             roster: roster.clone(),
             pinset: pinset.clone(),
-            claims,
+            claims: claims.clone(),
             sync_status: sync_status.clone(),
             disks: disks.clone(),
         });
@@ -463,6 +465,13 @@ impl Peer {
             membership: Some(membership.clone()),
             names: Some(Arc::new(naming.clone())),
             own_claims: None,
+            placement: Some(Arc::new(PolicyService {
+                roster: roster.clone(),
+                tables: tables.clone(),
+                claims: claims.clone(),
+                repairs: repairs.clone(),
+                pins: pins.clone(),
+            })),
             repairs: Some(repairs.clone()),
             restores: Some(Arc::new(RestoresWithRoots { sharding: sharding.clone(), whole: restores })),
             secrets: Some(secrets.clone()),

@@ -4,6 +4,7 @@
 mod clocks;
 pub(crate) mod duplicate_id;
 mod exclusion;
+mod growth;
 pub(crate) mod informers;
 pub(crate) mod inventory_query;
 pub(crate) mod ipfs_watch;
@@ -12,6 +13,7 @@ pub(crate) mod peer_query;
 pub(crate) mod peer_states;
 pub(crate) mod ping_value;
 mod placing;
+mod policy_checks;
 mod releases;
 pub(crate) mod routes;
 mod shut_out;
@@ -28,7 +30,9 @@ use cluster_core::{
     claims::Owner,
     clocks::ClockVerdict,
     cluster_settings::ClusterSettings,
+    metric::TAG_PREFIX,
     peer_state::{PeerState, Ping},
+    policy::Policies,
     ports::{Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError},
     tables::{Collaborative, Drains, Follows, Retired, Rows, Tenants, Tokens},
     tenant::Tenant,
@@ -59,6 +63,8 @@ pub(crate) struct Roster {
     pub(crate) is_follower: bool,
     pub(crate) place_on: PlaceOn,
     allocate_by: Vec<String>,
+    /// The keys of the tags at its beginning. A later tag spreads nothing: the metric before it has put each peer into a group of its own.
+    spread_keys: Arc<[String]>,
     /// Whether the consensus is Raft, which keeps a list of members.
     pub(crate) is_raft: bool,
     pub(crate) takedowns: cluster_core::takedown::Takedowns,
@@ -99,6 +105,7 @@ struct Known {
     rows: Arc<Rows>,
     leaving: Vec<PeerId>,
     is_collaborative: bool,
+    policies: Arc<Policies>,
     /// By hash: the name of a token, what it allows, and the peer that made it.
     tokens: HashMap<[u8; 32], (String, Grant, PeerId)>,
 }
@@ -110,6 +117,12 @@ impl Roster {
             is_follower: config.follower,
             place_on: config.place_on,
             allocate_by: config.allocate_by.clone(),
+            spread_keys: config
+                .allocate_by
+                .iter()
+                .map_while(|name| name.strip_prefix(TAG_PREFIX))
+                .map(str::to_owned)
+                .collect(),
             is_raft: deps.members.is_some(),
             takedowns: deps.names.takedowns.clone(),
             consensus: deps.consensus.clone(),
@@ -259,12 +272,13 @@ impl Roster {
         rows.merge(&self.trust.rows());
         self.takedowns.follow(&rows);
         let settings = ClusterSettings::of(&rows);
-        self.settings.send_if_modified(|known| std::mem::replace(known, settings) != settings);
+        self.settings.send_if_modified(|known| std::mem::replace(known, settings.clone()) != settings);
         let leaving = rows.keys::<Drains>().chain(rows.keys::<Retired>()).collect();
         let tokens = rows
             .versions::<Tokens>()
             .filter_map(|(name, grant, author)| grant.map(|grant| (grant.hash, (name, grant, author))));
         let known = Known {
+            policies: Policies::of(&rows).into(),
             is_collaborative: rows.has::<Collaborative>(&()),
             leaving,
             tokens: tokens.collect(),

@@ -62,6 +62,9 @@ impl AddApi for UploadService {
             ));
         }
         request.is_sharded &= !request.only_hash;
+        if !request.only_hash {
+            self.roster.apply_policy(&request.by.owner(), &mut request.pin, None)?;
+        }
         if request.is_sharded {
             crate::sharding::check_upload(&request)?;
         }

@@ -3,7 +3,8 @@
 use crate::{
     ReplicationFactors, go_duration,
     pinset::{RowReader, RowWriter},
-    tables::{DefaultReplication, GracePeriod, Row, Rows, Write},
+    policy::{NO_POLICY, Policies},
+    tables::{DefaultPolicy, DefaultReplication, GracePeriod, Row, Rows, Write},
 };
 use std::time::Duration;
 
@@ -11,38 +12,48 @@ const MIN: &str = "replication_factor_min";
 const MAX: &str = "replication_factor_max";
 const GRACE_PERIOD: &str = "repin_grace_period";
 
-/// The keys, which are those of the section `cluster`.
-pub const KEYS: [&str; 3] = [MIN, MAX, GRACE_PERIOD];
+const POLICY: &str = "default_policy";
+
+/// The keys. All but the last are those of the section `cluster`.
+pub const KEYS: [&str; 4] = [MIN, MAX, GRACE_PERIOD, POLICY];
 
 /// For what is `None`, each peer uses its own configuration.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterSettings {
     /// The default replication factors. They are one row, so that concurrent changes cannot leave an invalid pair.
     pub replication: Option<ReplicationFactors>,
     /// How long a peer must be silent before its copies are replaced.
     pub grace_period: Option<Duration>,
+    /// The policy of new pins that name none.
+    pub default_policy: Option<String>,
 }
 
 impl ClusterSettings {
     /// Reads the tables.
     pub fn of(rows: &Rows) -> Self {
-        Self { replication: rows.get::<DefaultReplication>(&()), grace_period: rows.get::<GracePeriod>(&()) }
+        Self {
+            replication: rows.get::<DefaultReplication>(&()),
+            grace_period: rows.get::<GracePeriod>(&()),
+            default_policy: rows.get::<DefaultPolicy>(&()),
+        }
     }
 
     /// Lists the keys that are set, with their values.
-    pub fn values(self) -> Vec<(&'static str, String)> {
+    pub fn values(&self) -> Vec<(&'static str, String)> {
         let factors =
             self.replication.into_iter().flat_map(|factors| [(MIN, factors.min), (MAX, factors.max)]);
         let grace_period = self.grace_period.map(|period| (GRACE_PERIOD, go_duration::print(period)));
-        factors.map(|(key, factor)| (key, factor.to_string())).chain(grace_period).collect()
+        let policy = self.default_policy.clone().map(|name| (POLICY, name));
+        factors.map(|(key, factor)| (key, factor.to_string())).chain(grace_period).chain(policy).collect()
     }
 }
 
 /// A validated change. The outer `None` leaves a setting alone, and the inner one unsets it.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SettingsEdit {
     replication: Option<Option<ReplicationFactors>>,
     grace_period: Option<Option<Duration>>,
+    default_policy: Option<Option<String>>,
 }
 
 impl SettingsEdit {
@@ -71,6 +82,9 @@ impl SettingsEdit {
                     let period = text.map(go_duration::parse).transpose();
                     edit.grace_period = Some(period.map_err(|_| invalid("a duration such as 30m or 48h"))?);
                 }
+                (POLICY, name) => {
+                    edit.default_policy = Some(name.filter(|name| *name != NO_POLICY).map(str::to_owned))
+                }
                 _ => return Err(unknown_key(key)),
             }
         }
@@ -82,16 +96,34 @@ impl SettingsEdit {
         }
     }
 
+    /// Checks that pins without options of their own can have the default policy afterwards. `current` are their factors so far.
+    ///
+    /// # Errors
+    /// With a text for the operator.
+    pub fn check_default_policy(
+        &self,
+        policies: &Policies,
+        current: ReplicationFactors,
+    ) -> Result<(), String> {
+        let Some(name) = self.default_policy.as_ref().unwrap_or(&policies.default) else { return Ok(()) };
+        policies.check_use(name, policies.replication(name).or(self.replication.flatten()).unwrap_or(current))
+    }
+
     /// Returns what it sets.
     pub fn settings(self) -> ClusterSettings {
-        ClusterSettings { replication: self.replication.flatten(), grace_period: self.grace_period.flatten() }
+        ClusterSettings {
+            replication: self.replication.flatten(),
+            grace_period: self.grace_period.flatten(),
+            default_policy: self.default_policy.flatten(),
+        }
     }
 
     /// Returns the writes that store it.
     pub fn writes(self) -> Vec<Write> {
         let replication = self.replication.map(|new| Write::put_or_delete::<DefaultReplication>(&(), new));
         let grace_period = self.grace_period.map(|new| Write::put_or_delete::<GracePeriod>(&(), new));
-        replication.into_iter().chain(grace_period).collect()
+        let policy = self.default_policy.map(|new| Write::put_or_delete::<DefaultPolicy>(&(), new));
+        replication.into_iter().chain(grace_period).chain(policy).collect()
     }
 }
 
@@ -145,7 +177,10 @@ mod tests {
         let values =
             [(MIN, "2"), (MAX, "3"), (GRACE_PERIOD, "2h0m0s")].map(|(key, value)| (key, value.to_owned()));
         assert_eq!(edit.settings().values(), values);
-        assert_eq!(parse(MIN, (2, 2)).unwrap(), SettingsEdit { replication: Some(None), grace_period: None });
+        assert_eq!(
+            parse(MIN, (2, 2)).unwrap(),
+            SettingsEdit { replication: Some(None), ..SettingsEdit::default() }
+        );
         for (changes, current, cause) in [
             ("replication_factor_min=3", (2, 2), "would be 3 and replication_factor_max 2"),
             ("replication_factor_min=2", (-1, -1), "give both"),

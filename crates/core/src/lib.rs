@@ -37,6 +37,7 @@ pub mod pin;
 pub mod pinset;
 pub mod placement;
 pub mod planner;
+pub mod policy;
 pub mod ports;
 pub mod rate_limit;
 pub mod release;

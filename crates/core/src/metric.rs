@@ -7,6 +7,9 @@ use libp2p_identity::PeerId;
 /// Name of the heartbeat metric. With the Merkle-CRDT, a peer is a cluster member as long as its latest ping is valid.
 pub const PING: &str = "ping";
 
+/// The name of a metric that holds a tag is this, followed by the key of the tag.
+pub const TAG_PREFIX: &str = "tag:";
+
 /// Name of the metric for the bytes that a peer can still store.
 pub const FREE_SPACE: &str = "freespace";
 

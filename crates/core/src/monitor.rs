@@ -156,6 +156,11 @@ impl Monitor {
         Some(&self.peers.get(peer)?.get(name)?.metric)
     }
 
+    /// Lists the latest metrics of `peer`, even if they are expired or invalid.
+    pub fn all_of(&self, peer: &PeerId) -> impl Iterator<Item = &Metric> {
+        self.peers.get(peer).into_iter().flat_map(BTreeMap::values).map(|entry| &entry.metric)
+    }
+
     fn counting(&self, name: &str, now: UnixMillis) -> impl Iterator<Item = &Entry> {
         let entries = self.peers.values().filter_map(move |names| names.get(name));
         entries.filter(move |entry| entry.metric.counts_at(now))

@@ -6,11 +6,13 @@
 
 mod allocate;
 mod by_metrics;
+mod rule;
 mod spaces;
 mod tags;
 
 pub use allocate::{allocate, allocate_after_removal};
 pub use by_metrics::by_metrics;
+pub use rule::{Layout, Rule};
 pub use spaces::{PeerSpace, PeerSpaces};
 pub use tags::{PeerTags, Spread};
 
@@ -42,20 +44,22 @@ impl Occasion<'_> {
     }
 }
 
-/// Sorts `candidates`, best first, so that the first few are always a good set of holders:
+/// Drops the `candidates` that `rule` does not allow, and sorts the others, best first, so that the first few are always a good set of holders:
 ///
 /// 1. those that stay,
 /// 2. those that the user has named,
 /// 3. those that raise the spread,
 /// 4. those that have most of the blocks,
 /// 5. the earlier ones in `candidates`.
-pub fn order(candidates: Vec<PeerId>, tags: &PeerTags, occasion: Occasion<'_>) -> Vec<PeerId> {
+pub fn order(candidates: Vec<PeerId>, rule: &Rule, occasion: Occasion<'_>) -> Vec<PeerId> {
+    let tags = &rule.tags;
+    let mut holders = Vec::from_iter(occasion.staying.iter().copied().filter(|peer| !rule.forbids(peer)));
     let (mut ordered, mut left): (Vec<_>, Vec<_>) =
-        candidates.into_iter().partition(|peer| occasion.staying.contains(peer));
+        candidates.into_iter().partition(|peer| holders.contains(peer));
+    left.retain(|peer| rule.allows(peer));
     left.sort_by_cached_key(|peer| (occasion.objections_to(peer), !occasion.have_blocks.contains(peer)));
 
     // Each choice changes which of the others raise the spread.
-    let mut holders = occasion.staying.to_vec();
     let choices = if tags.differ() { left.len().min(MAX_SPREAD_OVER) } else { 0 };
     for _ in 0..choices {
         let rank =
@@ -69,4 +73,4 @@ pub fn order(candidates: Vec<PeerId>, tags: &PeerTags, occasion: Occasion<'_>) -
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

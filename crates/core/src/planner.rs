@@ -9,6 +9,7 @@ mod census;
 mod config;
 mod engine;
 mod liveness;
+mod misplacement;
 mod mover;
 mod pin_copies;
 mod progress;
@@ -20,12 +21,13 @@ mod sweep;
 mod work;
 
 pub use balance::Balance;
-pub use census::Census;
+pub use census::{Census, Copies};
 pub use config::PlannerConfig;
 pub use engine::{Planner, Repair};
 pub use liveness::{Candidacy, Role, Seen, Situation};
 pub use progress::{Obstacle, Progress, Stuck};
 
+pub use misplacement::Misplacement;
 pub use mover::{Mover, Swap};
 pub use pin_copies::{CopyState, PinCopies};
 pub use spreading::{SpreadScope, Spreading};

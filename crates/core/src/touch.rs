@@ -133,9 +133,11 @@ impl Touch {
     }
 
     /// Lists the writers that were reached after `time`.
-pub fn reached_since(&self, time: UnixMillis) -> Vec<PeerId> { self.list(|writer| writer.last_reached > Some(time)) }
+    pub fn reached_since(&self, time: UnixMillis) -> Vec<PeerId> {
+        self.list(|writer| writer.last_reached > Some(time))
+    }
 
-/// Lists the missed writers that are still worth waiting for.
+    /// Lists the missed writers that are still worth waiting for.
     pub fn awaited(&self, now: UnixMillis) -> Vec<PeerId> {
         self.list(|writer| self.is_recent(now, writer.missed_since))
     }
@@ -148,7 +150,9 @@ pub fn reached_since(&self, time: UnixMillis) -> Vec<PeerId> { self.list(|writer
     /// Writers that were never reached do not count: the peerstore may name many that are long gone.
     fn is_cut_off(&self, now: UnixMillis) -> bool {
         let is_gone = |writer: &Writer| {
-            writer.last_reached.is_some() && writer.present_since.is_none() && self.is_recent(now, writer.missed_since)
+            writer.last_reached.is_some()
+                && writer.present_since.is_none()
+                && self.is_recent(now, writer.missed_since)
         };
         self.list(is_gone).len() > 1 + self.list(|writer| writer.present_since.is_some()).len()
     }

@@ -78,7 +78,7 @@ struct State {
     /// See [`TrustSet::note_contact`].
     is_in_touch: bool,
     /// The writers that others have named since this peer was last in touch, each with who has named it.
-named_by: BTreeMap<PeerId, PeerId>,
+    named_by: BTreeMap<PeerId, PeerId>,
     /// Whether this peer knew no other writer at its start, or when it was last in touch. All are new to it then.
     is_finding_its_cluster: bool,
 }
@@ -91,7 +91,10 @@ impl State {
 
     fn is_stranger(&self, peer: &PeerId) -> bool {
         let is_familiar = self.record.familiar.iter().any(|familiar| familiar.contains(peer));
-        self.may_have_missed_rotation() && !is_familiar && !self.vouched.contains_key(peer) && !self.named_by.contains_key(peer)
+        self.may_have_missed_rotation()
+            && !is_familiar
+            && !self.vouched.contains_key(peer)
+            && !self.named_by.contains_key(peer)
     }
 }
 
@@ -294,7 +297,10 @@ impl TrustSet {
         if is_in_touch || state.record.familiar.is_none() {
             let familiar = BTreeSet::from_iter(writers);
             state.is_finding_its_cluster = familiar.is_empty();
-            state.record.familiar = Some(familiar); state.named_by.clear(); } }
+            state.record.familiar = Some(familiar);
+            state.named_by.clear();
+        }
+    }
 
     /// Records the writers that a new peer meets. If it stops before it is in touch, it must not trust everybody at its next start.
     pub fn note_met(&self, writers: impl IntoIterator<Item = PeerId>) {
@@ -320,13 +326,17 @@ impl TrustSet {
     }
 
     /// Makes `peer` no stranger on the word of the writer `by`. That does not make it familiar, because `by` may turn out to be removed.
-pub fn note_named(&self, peer: PeerId, by: PeerId) { self.state.write().named_by.entry(peer).or_insert(by); }
+    pub fn note_named(&self, peer: PeerId, by: PeerId) {
+        self.state.write().named_by.entry(peer).or_insert(by);
+    }
 
-/// Returns the writer on whose [word](TrustSet::note_named) `peer` is no stranger.
-pub fn named_by(&self, peer: &PeerId) -> Option<PeerId> { self.state.read().named_by.get(peer).copied() }
+    /// Returns the writer on whose [word](TrustSet::note_named) `peer` is no stranger.
+    pub fn named_by(&self, peer: &PeerId) -> Option<PeerId> {
+        self.state.read().named_by.get(peer).copied()
+    }
 
-/// Makes `peer` familiar, because the operator has named it.
-fn introduce(&self, peer: PeerId) {
+    /// Makes `peer` familiar, because the operator has named it.
+    fn introduce(&self, peer: PeerId) {
         if let Some(familiar) = self.state.write().record.familiar.as_mut().filter(|all| !all.is_empty()) {
             familiar.insert(peer);
         }

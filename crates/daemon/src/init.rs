@@ -19,7 +19,7 @@ use cluster_config::{
     ALL_IS_PUBLIC, Config, ConfigError, ConfigFiles, ConfigFormat, ConsensusConfig, ConsensusKind,
     DOMAINS_VARIABLE, Environment, ExecutionLock, Identity, IpfsKind, SourceUrl, TrustedPeers, source_text,
 };
-use cluster_core::{ClusterSecret, Multiaddr, secret::SecretKind, text};
+use cluster_core::{ClusterSecret, Multiaddr, policy::SITE, secret::SecretKind, text};
 use cluster_datastore::EngineKind;
 use cluster_runtime::{PRIVATE, keep_folder_private, make_private_folder, replace_keeping_copy};
 use rand::{TryRng, rngs::SysRng};
@@ -67,6 +67,8 @@ pub struct InitOptions {
     pub source_url: Option<String>,
     /// The invitation to a cluster (`--join`).
     pub join: Option<JoinArgument>,
+    /// The value of the tag `group` (`--site`).
+    pub site: Option<String>,
 }
 
 impl InitOptions {
@@ -170,6 +172,9 @@ pub fn init(
     }
     if let Some(old) = old.as_ref().filter(|_| credentials.is_some()) {
         previous::carry_over(old, &mut config, options, environment);
+    }
+    if let Some(site) = &options.site {
+        config.informers.tags.get_or_insert_default().tags.insert(SITE.to_owned(), site.clone());
     }
     if !options.disks.is_empty() {
         let disks = &mut config.embedded.as_mut().ok_or(InitError::DisksWithoutNode)?.disks;

@@ -22,13 +22,14 @@ use std::{
 use tier::{Tier, classify};
 
 /// The simulators, each with its number of seeds in the gate.
-const SIMULATORS: [(&str, &str); 7] = [
+const SIMULATORS: [(&str, &str); 8] = [
     ("crdt", "100"),
     ("raft", "60"),
     ("planner", "50"),
     ("operator", "18"),
     ("recovery", "14"),
     ("trust", "12"),
+    ("placement", "8"),
     ("deletion", "12"),
 ];
 

@@ -22,6 +22,8 @@ enum Simulator {
     Trust(Seeds),
     #[command(about = operator::DELETION.about)]
     Deletion(Seeds),
+    #[command(about = operator::PLACEMENT.about)]
+    Placement(Seeds),
     Defects(defects::command::Arguments),
 }
 
@@ -34,6 +36,7 @@ fn main() -> anyhow::Result<ExitCode> {
         Simulator::Recovery(seeds) => operator::RECOVERY.main(&seeds),
         Simulator::Trust(seeds) => operator::TRUST.main(&seeds),
         Simulator::Deletion(seeds) => operator::DELETION.main(&seeds),
+        Simulator::Placement(seeds) => operator::PLACEMENT.main(&seeds),
         Simulator::Defects(arguments) => defects::command::run(&arguments).map(|()| ExitCode::SUCCESS),
     }
 }

@@ -7,6 +7,7 @@
 //!
 //! Every third seed takes the course of `hosting`, which is about what tenants own. The courses of `drills`, `trusting` and
 //! `deletion` have seeds of their own, as [`RECOVERY`], [`TRUST`] and [`DELETION`]. In the last, the embedded node is the real one.
+//! [`PLACEMENT`] takes the ordinary course with sites and policies.
 //!
 //! A new feature joins as an entry of `course::ACTS`, `hosting::ACTS`, `drills::DRILLS` or `deletion::ACTS`.
 
@@ -27,6 +28,7 @@ mod model;
 mod name_verdict;
 mod network;
 mod paths;
+mod placing;
 mod promises;
 mod publishing;
 mod real_node;
@@ -100,5 +102,17 @@ pub const TRUST: Simulation<Tally> = Simulation {
             course::play_with(seed, trace, |world, _| trusting::setup(world)),
         )
         .context("cannot start the async runtime")?
+    },
+};
+
+/// The command `cargo xtask simulate placement`.
+pub const PLACEMENT: Simulation<Tally> = Simulation {
+    command: "placement",
+    about: "Simulates the operator with random tags, policies and capacities. Checks that no copy is stored against a policy, \
+            that pins reach their spread and then rest, and that `health content --without` says what a fire costs",
+    seeds: 500,
+    play: |seed, trace| {
+        cluster_runtime::simulation::run(seed, course::play_with(seed, trace, placing::setup))
+            .context("cannot start the async runtime")?
     },
 };

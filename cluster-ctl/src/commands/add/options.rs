@@ -3,10 +3,10 @@
 use super::AddArgs;
 use crate::{
     failure::Failure,
-    pin_options::{expire_at, factors, lifetime, parse_metadata},
+    pin_options::{PolicyArg, expire_at, factors, lifetime},
 };
 use clap::Args;
-use cluster_client::{AddFormat, AddOptions, ImportChoices, api_types::PinOptions};
+use cluster_client::{AddFormat, AddOptions, Client, ImportChoices, api_types::PinOptions};
 
 const DEFAULT_HASH: &str = "sha2-256";
 
@@ -31,6 +31,8 @@ pub(super) struct AddPinArgs {
     /// Metadata as key=value; may be repeated
     #[arg(long, value_name = "key=value")]
     metadata: Vec<String>,
+    #[command(flatten)]
+    policy: PolicyArg,
     /// Comma-separated list of peers, by ID or name, that are preferred for the allocation
     #[arg(
         long,
@@ -41,7 +43,7 @@ pub(super) struct AddPinArgs {
     )]
     pub(super) allocations: String,
     /// Add the blocks without pinning them
-    #[arg(long)]
+    #[arg(long, conflicts_with = "policy")]
     pub(super) no_pin: bool,
 }
 
@@ -95,7 +97,7 @@ pub(super) struct ImportArgs {
     nocopy: bool,
 }
 
-pub(super) fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
+pub(super) async fn options(client: &Client, args: &AddArgs) -> Result<AddOptions, Failure> {
     let pin = &args.pin;
     let (min, max) = factors(pin.replication, (pin.replication_min, pin.replication_max));
     let format = match args.import.format.as_str() {
@@ -120,7 +122,7 @@ pub(super) fn options(args: &AddArgs) -> Result<AddOptions, Failure> {
             replication_factor_max: max,
             expire_at: expire_at(&pin.expire_in)?,
             expire_in: lifetime(&pin.expire_in),
-            metadata: parse_metadata(&pin.metadata)?,
+            metadata: pin.policy.with_metadata(client, &pin.metadata).await?,
             shard: args.shard.then_some(true),
             shard_size: args.shard_size.unwrap_or(0),
             ..PinOptions::default()

@@ -3,7 +3,7 @@
 use crate::{
     failure::Failure,
     session::Session,
-    text::{Text, amount, pins, problem_line},
+    text::{Text, amount, pins, problem_line, site_in},
 };
 use cluster_client::api_types::{ContentHealth, PeerContent, core::byte_size::ByteSize};
 use indicatif::BinaryBytes;
@@ -14,11 +14,21 @@ pub(super) async fn content(session: &mut Session) -> Result<(), Failure> {
     session.output.progress().set_message("asking the peers for their copies");
     let health = session.client.content_health().await?;
     session.output.object(&health)?;
-    for (figure, _) in [("below-minimum", health.below_minimum), ("never-arrived", health.never_arrived)]
-        .iter()
-        .filter(|(_, pins)| *pins > 0)
+    for (figure, _) in [
+        ("below-minimum", health.below_minimum),
+        ("never-arrived", health.never_arrived),
+        ("misplaced", health.misplaced),
+    ]
+    .iter()
+    .filter(|(_, pins)| *pins > 0)
     {
         session.output.note(&format!("These pins and their owners: cluster-ctl pin ls --health {figure}"));
+    }
+    if health.awaiting_rebalance > 0 {
+        session.output.note(&format!(
+            "A user may have placed {} by hand. To spread them over the sites: cluster-ctl rebalance",
+            pins(health.awaiting_rebalance)
+        ));
     }
     // A pin below its minimum needs no higher factor: it is healed.
     if health.survives_losses == Some(0) && health.single_copy > health.below_minimum {
@@ -31,7 +41,7 @@ pub(super) async fn content(session: &mut Session) -> Result<(), Failure> {
     }
     match health.not_known {
         _ if health.safe => Ok(()),
-        Some(_) if health.below_minimum == 0 => Err(Failure::NotKnown),
+        Some(_) if health.below_minimum + health.against_policy == 0 => Err(Failure::NotKnown),
         _ => Err(Failure::NotSafe),
     }
 }
@@ -40,9 +50,15 @@ impl Text for ContentHealth {
     fn write_text(&self, out: &mut dyn Write) -> io::Result<()> {
         match (&self.not_known, self.below_minimum) {
             _ if self.safe => writeln!(out, "SAFE: every pin has its minimum of living copies")?,
-            (Some(cause), 0) => writeln!(out, "NOT KNOWN: {cause}")?,
+            (Some(cause), 0) if self.against_policy == 0 => writeln!(out, "NOT KNOWN: {cause}")?,
             (doubt, short) => {
-                writeln!(out, "NOT SAFE: {} with fewer living copies than the minimum", pins(short))?;
+                let faults = [
+                    (short, "with fewer living copies than the minimum"),
+                    (self.against_policy, "placed against their policy"),
+                ];
+                for (count, fault) in faults.into_iter().filter(|(count, _)| *count > 0) {
+                    writeln!(out, "NOT SAFE: {} {fault}", pins(count))?;
+                }
                 doubt.iter().try_for_each(|cause| writeln!(out, "there may be more: {cause}"))?;
             }
         }
@@ -58,6 +74,7 @@ impl Text for ContentHealth {
             )?,
             Some(losses) => writeln!(out, "survives the loss of {}", amount(losses, ("peer", "peers")))?,
         }
+        super::loss::write_sites(self, out)?;
         if self.on_untrusted_peers > 0 {
             writeln!(out, "depending on untrusted peers or followers: {}", pins(self.on_untrusted_peers))?;
         }
@@ -71,6 +88,9 @@ impl Text for ContentHealth {
             ("stuck", self.stuck),
         ] {
             writeln!(out, "  > {name:<20} : {count}")?;
+        }
+        if self.misplaced > 0 {
+            writeln!(out, "  > {:<20} : {}", "misplaced", self.misplaced)?;
         }
         let copies = amount(self.moving_copies, ("copy", "copies"));
         let bytes = BinaryBytes(self.moving_bytes);
@@ -120,6 +140,9 @@ impl Text for Fills<'_> {
             }
             if peer.unclaimed_bytes > 0 {
                 write!(out, " | {} unclaimed", BinaryBytes(peer.unclaimed_bytes))?;
+            }
+            if let Some(site) = site_in(&peer.tags) {
+                write!(out, " | site {site}")?;
             }
             let state = [(peer.retired, " | RETIRED"), (peer.draining, " | DRAINING")]
                 .into_iter()

@@ -9,12 +9,14 @@ use crate::{
     text::{Text, amount},
 };
 use cluster_client::{
-    Scope, TrackerStatus,
-    api_types::{CidText, ShardSummary, VerbosePinInfo},
+    Client, Scope, TrackerStatus,
+    api_types::{CidText, Pin, ShardSummary, VerbosePinInfo, core::policy::POLICY_KEY},
 };
+use futures_util::TryStreamExt;
 use serde::Serialize;
 use std::{
     collections::BTreeSet,
+    future::ready,
     io::{self, Write},
 };
 
@@ -25,6 +27,7 @@ struct PinHealth {
     /// For a sharded root, those of its weakest shard.
     copies: u64,
     minimum: u64,
+    against_policy: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     shards: Option<ShardSummary>,
     /// One for each holder that lacks its copy.
@@ -55,15 +58,29 @@ pub(super) async fn judge(session: &mut Session, cid: &str) -> Result<(), Failur
     let in_shards = |shards: &ShardSummary| if shards.splitting { 0 } else { shards.fewest_copies };
     let copies = shards.as_ref().map_or(daemons.len() as u64, |it| in_shards(it).max(it.whole_copies));
     let minimum = u64::try_from(pin.options.replication_factor_min).unwrap_or(1).max(1);
+    let against_policy = breaks_its_policy(&session.client, &pin).await?;
+    let safe = copies >= minimum && !against_policy;
     session.output.object(&PinHealth {
         cid: pin.cid,
-        safe: copies >= minimum,
+        safe,
         copies,
         minimum,
+        against_policy,
         shards,
         problems,
     })?;
-    if copies >= minimum { Ok(()) } else { Err(Failure::NotSafe) }
+    if safe { Ok(()) } else { Err(Failure::NotSafe) }
+}
+
+async fn breaks_its_policy(client: &Client, pin: &Pin) -> Result<bool, Failure> {
+    if !pin.options.metadata.as_ref().is_some_and(|metadata| metadata.contains_key(POLICY_KEY)) {
+        return Ok(false);
+    }
+    match client.counted_pins("against_policy").await {
+        // A tenant may not ask.
+        Err(error) if error.code() == 403 => Ok(false),
+        listed => Ok(listed?.try_any(|found| ready(found.pin.cid == pin.cid)).await?),
+    }
 }
 
 impl Text for PinHealth {
@@ -73,6 +90,9 @@ impl Text for PinHealth {
         let is_of_shard = |shards: &ShardSummary| !shards.splitting && shards.fewest_copies == self.copies;
         let of = if self.shards.as_ref().is_some_and(is_of_shard) { " of its weakest shard" } else { "" };
         writeln!(out, "{verdict}: {} has {copies}{of}, and its minimum is {}", self.cid, self.minimum)?;
+        if self.against_policy {
+            writeln!(out, "  > it is placed against its policy")?;
+        }
         let mut lines = self.shards.iter().map(shards::summary).chain(self.problems.iter().cloned());
         lines.try_for_each(|line| writeln!(out, "  > {line}"))
     }

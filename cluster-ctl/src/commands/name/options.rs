@@ -1,9 +1,9 @@
 //! What the commands on names share: their flags, and the notes in their answers.
 
-use crate::{failure::Failure, output::Output, pin_options::parse_metadata, session::Session};
+use crate::{failure::Failure, output::Output, pin_options::PolicyArg, session::Session};
 use clap::{Args, builder::NonEmptyStringValueParser};
 use cluster_client::{
-    NameSettings, Names,
+    Client, NameSettings, Names,
     api_types::{Name, PinOptions},
     go_duration,
 };
@@ -48,18 +48,20 @@ pub(crate) struct SettingsArgs {
     /// Metadata of the versions' pins as key=value; may be repeated
     #[arg(long, value_name = "key=value")]
     metadata: Vec<String>,
+    #[command(flatten)]
+    policy: PolicyArg,
 }
 
 pub(super) fn names_of(session: &Session, which: &WhichName) -> Names {
     session.client.names(which.tenant.as_deref())
 }
 
-pub(super) fn settings_of(args: SettingsArgs) -> Result<NameSettings, Failure> {
+pub(super) async fn settings_of(client: &Client, args: SettingsArgs) -> Result<NameSettings, Failure> {
     let pin = PinOptions {
         replication_factor_min: args.replication.or(args.replication_min).unwrap_or_default(),
         replication_factor_max: args.replication.or(args.replication_max).unwrap_or_default(),
         name: args.pin_name.unwrap_or_default(),
-        metadata: parse_metadata(&args.metadata)?,
+        metadata: args.policy.with_metadata(client, &args.metadata).await?,
         ..PinOptions::default()
     };
     Ok(NameSettings { keep: args.keep, lifetime: args.lifetime, ttl: args.ttl, every: None, pin })

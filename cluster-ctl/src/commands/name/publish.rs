@@ -43,7 +43,7 @@ const WAITING: &str = "waiting for the copies";
 
 pub(crate) async fn publish(session: &mut Session, args: PublishArgs) -> Result<(), Failure> {
     let WhichName { name, tenant } = &args.which;
-    let settings = settings_of(args.settings)?;
+    let settings = settings_of(&session.client, args.settings).await?;
     let names = session.client.names(tenant.as_deref());
     let (published, gateway) = match ipfs_path(&args.path)? {
         Some(path) => {

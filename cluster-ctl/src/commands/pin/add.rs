@@ -3,7 +3,7 @@
 use crate::{
     failure::Failure,
     parse::parse_duration,
-    pin_options::{expire_at, factors, lifetime, parse_metadata, parse_peers},
+    pin_options::{PolicyArg, expire_at, factors, lifetime, parse_peers},
     session::Session,
     settle::WaitArgs,
     shards,
@@ -79,6 +79,8 @@ pub(crate) struct PinAddArgs {
     /// Metadata as key=value; may be repeated
     #[arg(long, value_name = "key=value")]
     pub(crate) metadata: Vec<String>,
+    #[command(flatten)]
+    policy: PolicyArg,
     /// Keep the content as shards with holders of their own; =false makes a whole pin of it again [default: as it is]
     #[arg(long, value_name = "bool", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     #[arg(conflicts_with_all = ["from", "follow"])]
@@ -100,7 +102,7 @@ pub(super) async fn add_options(client: &Client, args: &PinAddArgs) -> Result<Pi
         user_allocations: parse_peers(client, &args.allocations).await?,
         expire_at: expire_at(&args.expire_in)?,
         expire_in: lifetime(&args.expire_in),
-        metadata: parse_metadata(&args.metadata)?,
+        metadata: args.policy.with_metadata(client, &args.metadata).await?,
         shard_size: args.shard_size.unwrap_or(0),
         ..PinOptions::default()
     })

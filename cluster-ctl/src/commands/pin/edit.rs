@@ -5,7 +5,7 @@ use crate::{
     batch,
     failure::Failure,
     parse::{parse_cid, parse_duration},
-    pin_options::{expire_at, lifetime, parse_metadata, parse_peers},
+    pin_options::{PolicyArg, expire_at, lifetime, parse_peers},
     session::Session,
     settle::{WaitArgs, WaitOptions},
 };
@@ -49,6 +49,8 @@ pub(crate) struct PinEditArgs {
     #[arg(long, value_name = "key")]
     remove_metadata: Vec<String>,
     #[command(flatten)]
+    policy: PolicyArg,
+    #[command(flatten)]
     wait: WaitArgs,
     #[command(flatten)]
     selection: SelectionArgs,
@@ -90,6 +92,7 @@ fn describe(args: &PinEditArgs) -> String {
     let factors = factors.into_iter().filter_map(|(name, factor)| Some(format!("set {name} {}", factor?)));
     let changes = factors
         .chain(args.allocations.iter().map(|peers| format!("prefer {peers}")))
+        .chain(args.policy.name.iter().map(|name| format!("set policy {name}")))
         .chain(args.expire_in.iter().map(|duration| format!("set expire-in {duration}")))
         .chain(args.metadata.iter().map(|pair| format!("set metadata {pair}")))
         .chain(args.remove_metadata.iter().map(|key| format!("remove metadata {key}")));
@@ -113,8 +116,8 @@ async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Fa
     };
     edit.expire_in = args.expire_in.as_deref().and_then(lifetime);
     edit.metadata.extend(args.remove_metadata.iter().map(|key| (key.clone(), None)));
-    edit.metadata
-        .extend(parse_metadata(&args.metadata)?.into_iter().flatten().map(|(key, value)| (key, Some(value))));
+    let metadata = args.policy.with_metadata(client, &args.metadata).await?;
+    edit.metadata.extend(metadata.into_iter().flatten().map(|(key, value)| (key, Some(value))));
     if edit == PinEdit::default() {
         return Err(Failure::client("", "nothing to change: give a flag such as --name or --replication"));
     }

@@ -9,8 +9,16 @@ use futures_util::{Stream, TryStreamExt};
 use std::future::ready;
 
 /// The values of `--health`.
-pub(super) const FIGURES: [&str; 6] =
-    ["below-factor", "below-minimum", "single-copy", "no-copy", "never-arrived", "stuck"];
+pub(super) const FIGURES: [&str; 8] = [
+    "below-factor",
+    "below-minimum",
+    "single-copy",
+    "no-copy",
+    "never-arrived",
+    "misplaced",
+    "against-policy",
+    "stuck",
+];
 
 pub(super) struct Listing {
     pub(super) search: Search,

@@ -15,6 +15,7 @@ use cluster_client::TrackerStatus;
 #[derive(Debug, Args)]
 #[command(mut_arg("where-name", |flag| flag.visible_alias("name")))]
 #[command(mut_arg("where_metadata", |flag| flag.visible_alias("metadata")))]
+#[command(mut_arg("where_policy", |flag| flag.visible_alias("policy")))]
 #[command(mut_arg("tenant", |flag| flag.help("Select this tenant's pins. With --follow: the tenant for whom the path is followed")))]
 pub(crate) struct PinRmArgs {
     /// What to unpin
@@ -24,7 +25,7 @@ pub(crate) struct PinRmArgs {
     #[arg(long, conflicts_with = FILTERS)]
     force: bool,
     /// Stop following the path /ipns/<key or domain>, and unpin its versions
-    #[arg(long, conflicts_with_all = ["force", "WaitArgs", "where_metadata", "filter", "text", "health"], requires = "target")]
+    #[arg(long, conflicts_with_all = ["force", "WaitArgs", "where_metadata", "where_policy", "filter", "text", "health"], requires = "target")]
     #[arg(conflicts_with_all = name_flags())]
     follow: bool,
     #[command(flatten)]

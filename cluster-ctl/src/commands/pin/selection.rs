@@ -8,7 +8,7 @@ use crate::{
     failure::Failure,
     output::Output,
     parse::parse_cid,
-    pin_options::parse_metadata,
+    pin_options::{parse_metadata, policy_entry},
     search::{NameArgs, NameFlagStyle},
     session::Session,
     text::pins,
@@ -35,6 +35,9 @@ pub(super) struct SelectionArgs {
     /// Select the pins with this metadata; may be repeated
     #[arg(long, value_name = "key=value", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
     where_metadata: Vec<String>,
+    /// Select the pins with this policy
+    #[arg(long, value_name = "name", group = FILTERS, conflicts_with = "target", value_parser = NonEmptyStringValueParser::new())]
+    where_policy: Option<String>,
     /// Select the pins of these types, with commas between them; "all" selects the whole pinset
     #[arg(long, value_name = "types", group = FILTERS, conflicts_with = "target", value_delimiter = ',')]
     #[arg(value_parser = ["pin", "meta-pin", "clusterdag-pin", "shard-pin", "all"])]
@@ -47,7 +50,7 @@ pub(super) struct SelectionArgs {
     pub(super) tenant: Option<String>,
     /// Select the pins that this figure of "health content" counts
     #[arg(long, value_name = "figure", group = FILTERS, value_parser = FIGURES)]
-    #[arg(conflicts_with_all = ["target", "where_metadata", "filter", "text", "tenant"])]
+    #[arg(conflicts_with_all = ["target", "where_metadata", "where_policy", "filter", "text", "tenant"])]
     health: Option<String>,
     /// Only list the selected pins
     #[arg(long, conflicts_with_all = FOR_ONE_PIN)]
@@ -124,9 +127,9 @@ impl SelectionArgs {
         }
         preview.extend((cids.len() > PREVIEW).then(|| format!("  and {} more", cids.len() - PREVIEW)));
         preview.push(format!("Really {action}? [y/N]"));
-        match &*output.ask(&Vec::from_iter(preview.iter().map(String::as_str))).await.to_lowercase() {
-            "y" | "yes" => Ok(Some(cids)),
-            _ => Err(Failure::client("selecting pins", "nothing was changed")),
+        match output.agrees(&Vec::from_iter(preview.iter().map(String::as_str))).await {
+            true => Ok(Some(cids)),
+            false => Err(Failure::client("selecting pins", "nothing was changed")),
         }
     }
 
@@ -157,7 +160,7 @@ impl SelectionArgs {
             tenant: self.tenant.clone(),
             text: self.text.clone(),
             with_owners: true,
-            metadata: metadata.into_iter().collect(),
+            metadata: metadata.into_iter().chain(self.where_policy.iter().map(policy_entry)).collect(),
             ..*self.names.search.clone()
         };
         Ok(Listing { search, health: self.health.clone() })

@@ -63,7 +63,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn lines<T: serde::Serialize + Send + Unpin + 'static>(all: Vec<T>) -> Answer {
+pub(crate) async fn lines<T: serde::Serialize + Send + Unpin + 'static>(all: Vec<T>) -> Answer {
     Ok(ndjson::answer(stream::iter([Ok(all)]), push_line).await)
 }
 

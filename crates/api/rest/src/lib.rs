@@ -28,6 +28,7 @@ mod pages;
 mod parameters;
 mod peers;
 mod pins;
+mod placement;
 mod ports;
 mod removed;
 mod repairs;

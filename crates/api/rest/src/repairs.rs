@@ -4,7 +4,10 @@ use crate::{
     errors::{Answer, bad_request},
     owners::{Keys, OwnerLookup, pin_writer},
     pages,
-    parameters::{Kind::OneOf, LIMIT, OWNERS, PAGE_CURSOR, PEER, in_path},
+    parameters::{
+        Kind::{OneOf, Text},
+        LIMIT, OWNERS, PAGE_CURSOR, PEER, in_path, in_query,
+    },
     peers::peer_in,
     ports::Port,
     request::path,
@@ -21,7 +24,7 @@ use cluster_core::{
     ports::{
         RepairApi,
         cluster_api::ApiError,
-        repair_api::{Figure, Order},
+        repair_api::{Figure, Order, Supposed},
     },
 };
 use http::{StatusCode, request::Parts};
@@ -67,13 +70,13 @@ pub(crate) fn routes() -> Vec<Route> {
         get("/health/content", Permission::READ, Refused, get_content_health)
             .operation("getContentHealth", "Count the living copies of all pins")
             .details("The status is 200 even if the content is not safe.")
-            .json::<ContentHealth>("The counts, also if the content is not safe.")
-            .fails(&[412]),
+.takes(&[in_query("without", Text, "Peer IDs and tags such as `group=eu`, with commas between them: also say what their loss would cost.")])
+            .json::<ContentHealth>("The counts, also if the content is not safe.").fails(&[404, 412]),
         get("/health/content/{figure}", Permission::READ, Refused, list_counted_pins)
             .operation("listCountedPins", "List the pins that a figure counts")
             .details(
                 "The figures are `at_factor`, `below_factor`, `below_minimum`, `single_copy`, \
-                 `no_copy` and `never_arrived`. `stuck` lists all pins that wait for the planner.",
+                 `no_copy`, `never_arrived`, `misplaced` and `against_policy`. `stuck` lists all pins that wait for the planner.",
             )
             .takes(&[
                 in_path(
@@ -84,8 +87,7 @@ pub(crate) fn routes() -> Vec<Route> {
                         "below_minimum",
                         "single_copy",
                         "no_copy",
-                        "never_arrived",
-                        "stuck",
+                        "never_arrived", "misplaced", "against_policy", "stuck",
                     ]),
                     "A count of /health/content.",
                 ),
@@ -99,8 +101,22 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn get_content_health(Port(repairs): Port<dyn RepairApi>) -> Answer {
-    Ok(object(StatusCode::OK, &ContentHealth::from(repairs.content_health().await?)))
+async fn get_content_health(Port(repairs): Port<dyn RepairApi>, head: Parts) -> Answer {
+    let supposed = |text: &str| match text.contains('=') {
+        true => text.parse().map(Supposed::Tagged),
+        false => text
+            .parse()
+            .map(Supposed::Peer)
+            .map_err(|_| format!("{text:?} is neither a peer ID nor a tag such as group=eu")),
+    };
+    let query = Query::parse(head.uri.query());
+    let without = query
+        .all("without")
+        .flat_map(|list| list.split(','))
+        .map(supposed)
+        .collect::<Result<_, _>>()
+        .map_err(bad_request)?;
+    Ok(object(StatusCode::OK, &ContentHealth::from(repairs.content_health(without).await?)))
 }
 
 async fn list_counted_pins(Port(repairs): Port<dyn RepairApi>, owners: OwnerLookup, head: Parts) -> Answer {
@@ -111,10 +127,12 @@ async fn list_counted_pins(Port(repairs): Port<dyn RepairApi>, owners: OwnerLook
         "single_copy" => Figure::SingleCopy,
         "no_copy" => Figure::NoCopy,
         "never_arrived" => Figure::NeverArrived,
+        "misplaced" => Figure::Misplaced,
+        "against_policy" => Figure::AgainstPolicy,
         "stuck" => Figure::Stuck,
         _ => {
             return Err(bad_request(
-                "expected at_factor, below_factor, below_minimum, single_copy, no_copy, never_arrived or stuck",
+                "expected at_factor, below_factor, below_minimum, single_copy, no_copy, never_arrived, misplaced, against_policy or stuck",
             ));
         }
     };

@@ -2,7 +2,7 @@
 
 use crate::{
     add, audit, backup, bulk, content, disks, editing, events, files, followers, health, history, hosting,
-    names, openapi, peers, pins,
+    names, openapi, peers, pins, placement,
     ports::State,
     removed, repairs,
     route::{Module, Operation, Own, Permission, Route, Shared, delete, get, post},
@@ -37,6 +37,7 @@ pub(crate) fn modules() -> Vec<Module> {
         module("Content", "copies", content::routes()),
         module("History", "health", history::routes()),
         module("Backups", "health", backup::routes()),
+        module("Placement", "copies", placement::routes()),
         module("Disks", "copies", disks::routes()),
         module("Hosting", "access", hosting::routes()),
         module("Others", "peers", vec![openapi_route()]),

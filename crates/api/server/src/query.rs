@@ -25,6 +25,11 @@ impl<'a> Query<'a> {
             .filter(|value| !value.is_empty())
     }
 
+    /// Returns all values of a parameter, empty ones too.
+    pub fn all(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.pairs.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_ref())
+    }
+
     /// Like [`Query::get`], but a name without `=` has the value `true`.
     pub fn switch(&self, name: &str) -> Option<&str> {
         self.get(name).or_else(|| self.text.split('&').any(|part| part == name).then_some("true"))

@@ -4,19 +4,34 @@ use crate::{CidText, PeerText};
 use cluster_core::ports::repair_api as core;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The answer to "is my content safe?".
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct ContentHealth {
-    /// Whether every pin is known to have its minimum of living copies.
+    /// Whether every pin is known to have its minimum of living copies, and none breaks its policy.
     pub safe: bool,
     /// Why the figures may be incomplete. If no pin is below its minimum, the verdict is then "not known".
     pub not_known: Option<String>,
     /// How many peers can be lost at once, whichever they are, so that every pin keeps a copy. `None` without pins, if a pin
     /// has no copy, or if it is not known.
     pub survives_losses: Option<u64>,
+    /// Whether any one site can be lost, apart from the pins that ask for one copy or one site. `None` without several sites, if a
+    /// pin has no copy, or if it is not known.
+    pub survives_site_loss: Option<bool>,
+    /// What the loss of each site would cost; empty unless there are several.
+    pub sites: Vec<Loss>,
+    /// What the loss of the peers in the parameter `without` would cost.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub without: Option<Loss>,
+    /// Pins that break their policy, or could be spread better.
+    pub misplaced: u64,
+    /// Those of them that break their policy.
+    pub against_policy: u64,
+    /// Those of them that only a rebalance moves, because a user may have chosen their holders.
+    pub awaiting_rebalance: u64,
     /// Pins with all the living copies that they should have.
     pub at_factor: u64,
     /// All other pins.
@@ -51,6 +66,37 @@ pub struct ContentHealth {
     pub peers: Vec<PeerContent>,
 }
 
+/// What it would cost if some peers were destroyed.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Loss {
+    /// Their site, if they are one.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub site: String,
+    /// The peers.
+    #[schemars(with = "Vec<String>")]
+    pub peers: Vec<PeerText>,
+    /// The pins that would lose their last copy, without the next ones.
+    pub pins: u64,
+    /// Those that would too, but ask for one copy or for one site.
+    pub single_site_pins: u64,
+    /// About the bytes that only these peers have; `None` if that was not counted.
+    pub bytes: Option<u64>,
+}
+
+impl From<core::Loss> for Loss {
+    fn from(core::Loss { peers, pins, single_site_pins, bytes }: core::Loss) -> Self {
+        Self {
+            site: String::new(),
+            peers: peers.iter().map(PeerText::from).collect(),
+            pins,
+            single_site_pins,
+            bytes,
+        }
+    }
+}
+
 /// Something that keeps pins from having their copies.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -73,6 +119,8 @@ pub struct PeerContent {
     pub peer: PeerText,
     /// Its display name; empty if it has not been heard.
     pub peername: String,
+    /// Its tags, as last heard. `group` is its site.
+    pub tags: BTreeMap<String, String>,
     /// Whether it and its IPFS daemon answer.
     pub up: bool,
     /// Whether it drains.
@@ -136,10 +184,17 @@ pub struct RebalancePlan {
 
 impl From<core::ContentHealth> for ContentHealth {
     fn from(health: core::ContentHealth) -> Self {
+        let survives_site_loss = health.survives_site_loss();
         let census = health.census;
         let doubt = health.doubt.or(health.silent_state);
         Self {
-            safe: census.below_minimum == 0 && doubt.is_none(),
+            survives_site_loss,
+            sites: health.sites.into_iter().map(|(site, loss)| Loss { site, ..loss.into() }).collect(),
+            without: health.without.map(Loss::from),
+            misplaced: health.misplaced.all,
+            against_policy: health.misplaced.against_policy,
+            awaiting_rebalance: health.misplaced.awaiting_rebalance,
+            safe: census.below_minimum == 0 && health.misplaced.against_policy == 0 && doubt.is_none(),
             survives_losses: census.survives_losses().filter(|_| doubt.is_none()).map(|losses| losses as u64),
             not_known: doubt,
             on_untrusted_peers: health.on_untrusted,
@@ -173,6 +228,7 @@ impl From<core::PeerContent> for PeerContent {
         let core::PeerContent {
             peer,
             peername,
+            tags,
             is_up: up,
             reachability: _,
             is_draining: draining,
@@ -185,6 +241,7 @@ impl From<core::PeerContent> for PeerContent {
         Self {
             peer: PeerText::from(&peer),
             peername,
+            tags,
             up,
             draining,
             retired,

@@ -4,7 +4,7 @@ use crate::roster::Roster;
 use cluster_core::{PeerId, placement::Occasion};
 
 /// The peers chosen to receive an upload's blocks and to pin it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Destinations {
     /// Peers that the blocks are sent to.
     pub(crate) receivers: Vec<PeerId>,
@@ -16,6 +16,8 @@ pub(crate) struct Destinations {
     pub(crate) wanted: usize,
     /// The peers that may take the place of a lost receiver, best first.
     pub(crate) spares: Vec<PeerId>,
+    /// The policy that a spare has to meet.
+    pub(crate) policy: String,
 }
 
 impl Destinations {
@@ -32,8 +34,9 @@ impl Destinations {
         let responds = |peer: &PeerId| responding.contains(peer) && !roster.state(peer).is_stalled();
         let usable = self.spares.iter().copied().filter(responds).collect();
         let staying = Vec::from_iter(self.allocations.iter().copied().filter(|peer| *peer != lost));
-        let spare =
-            *roster.order_for_claim(usable, Occasion { staying: &staying, ..Occasion::default() }).first()?;
+        let spare = *roster
+            .order_for_claim(usable, &self.policy, Occasion { staying: &staying, ..Occasion::default() })
+            .first()?;
         *self.allocations.iter_mut().find(|peer| **peer == lost)? = spare;
         self.spares.retain(|peer| *peer != spare);
         Some(spare)

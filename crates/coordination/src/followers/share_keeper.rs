@@ -12,7 +12,7 @@ use crate::{
     roster::Roster, sharding::KnownShards,
 };
 use cluster_core::{
-    PinKey,
+    Pin, PinKey,
     follower_share::{Ranked, ShareChange, Space},
     pinset::{TrackerInput, sharing::ShareStep},
     ports::{BoxFuture, IpfsConnector, cluster_api::ApiError, datastore::Tree, swarm::Network},
@@ -360,9 +360,11 @@ impl ShareKeeper {
     ) -> Result<ShareScan, ApiError> {
         let local = self.roster.local;
         let denied = self.roster.takedowns.clone();
+        let policies = self.roster.policies();
+        let may_take = move |pin: &Pin| !denied.has(&pin.cid) && !policies.restrict(pin.options.policy());
         let first = self.sharding.known_shards().first_within(limit / 20);
         self.pinset
-            .read(move |store| ShareScan::read(store, local, takes_any, limit, &denied, &planned, &first))
+            .read(move |store| ShareScan::read(store, local, takes_any, limit, may_take, &planned, &first))
             .await
     }
 

@@ -3,7 +3,7 @@
 use super::sample::keep_lowest;
 
 use cluster_core::{
-    PeerId, PinKey, UnixMillis,
+    PeerId, Pin, PinKey, UnixMillis,
     follower_share::{Ranked, Seed},
     pinset::{
         TrackedState,
@@ -16,7 +16,6 @@ use cluster_core::{
         content::SMALL_PIN,
         ipfs_connector::{IpfsError, says_no_room},
     },
-    takedown::Takedowns,
 };
 use std::{
     cmp::Reverse,
@@ -71,7 +70,7 @@ impl ShareScan {
         local: PeerId,
         takes_any: bool,
         limit: u64,
-        denied: &Takedowns,
+        may_take: impl Fn(&Pin) -> bool,
         planned: &BTreeMap<PinKey, u64>,
         first: &BTreeSet<PinKey>,
     ) -> Result<Self, ApiError> {
@@ -97,7 +96,7 @@ impl ShareScan {
                 let Some(pin) = pin else { continue };
                 let is_allocated = !pin.is_everywhere() && pin.allocations.contains(&local);
                 let is_eligible =
-                    is_allocated || ((takes_any || !pin.is_remote_for(&local)) && !denied.has(&pin.cid));
+                    is_allocated || ((takes_any || !pin.is_remote_for(&local)) && may_take(&pin));
                 let rank = if first.contains(&key) { 0 } else { seed.rank(seed_of(&*view, &pin)?) };
                 let ranked = Ranked { rank, key, size: row.size, shared: 0 };
                 match row.state {

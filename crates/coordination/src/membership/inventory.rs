@@ -8,6 +8,7 @@ mod leftovers;
 mod local_state;
 mod presence;
 mod readings;
+mod sizes;
 mod store_state;
 mod unclaimed;
 
@@ -22,7 +23,7 @@ use crate::{
     pinset_reader::{PinsetReader, pages::PINS_PER_CALL},
     roster::{
         Roster,
-        inventory_query::{Held, InventoryQuery, Root, Strays, Uploads},
+        inventory_query::{Held, InventoryQuery, Root, Sizes, Strays, Uploads},
     },
 };
 use background_task::Slow;
@@ -72,6 +73,7 @@ pub(crate) struct Inventory {
     pub(crate) tracker: Arc<dyn TrackerPort>,
     pub(crate) files: Arc<LocalFiles>,
     pub(crate) reservations: Arc<Reservations>,
+    pub(crate) informers: crate::Informers,
     pub(crate) work: Work,
 }
 
@@ -83,6 +85,7 @@ pub(crate) struct Work {
     /// Another writer has taken a backup.
     pub(crate) backup_taken: Arc<Notify>,
     strays: Slow<(), Strays>,
+    sizes: Slow<(), Sizes>,
     discards: Slow<(), u64>,
     salvages: Slow<Cid, Vec<String>>,
     scrubs: Slow<Cid, ()>,
@@ -155,6 +158,7 @@ impl Inventory {
                 )
             }
             InventoryQuery::Companions => json!(self.companions().await?),
+            InventoryQuery::Sizes => json!(self.work.sizes.get((), async move { this.sizes().await }).await?),
             InventoryQuery::Uploads => json!(self.uploads().await?),
             InventoryQuery::LocalState => json!(self.local_state().await?),
             InventoryQuery::CopyChanges(changes) => {

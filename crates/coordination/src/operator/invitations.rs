@@ -1,8 +1,8 @@
 //! Makes invitations, and trusts the peers that come with one (reference/access.md#invitations).
 
-use crate::{SyncStatus,Tables, roster::Roster};
-use cluster_core::{UnixMillis,
-    ClusterSecret, Multiaddr, PeerId, access,
+use crate::{SyncStatus, Tables, roster::Roster};
+use cluster_core::{
+    ClusterSecret, Multiaddr, PeerId, UnixMillis, access,
     invitation::Invitation,
     keyring::Keyring,
     ports::{Network, cluster_api::ApiError, membership_api::Invited},
@@ -36,8 +36,9 @@ pub(crate) struct InvitationService {
     pub(crate) tables: Arc<Tables>,
     pub(crate) network: Arc<dyn Network>,
     pub(crate) sync_status: Arc<SyncStatus>,
-/// The passes that this process has made, by key.
-pub(crate) own_passes: Mutex<BTreeMap<String, OwnPass>>, }
+    /// The passes that this process has made, by key.
+    pub(crate) own_passes: Mutex<BTreeMap<String, OwnPass>>,
+}
 
 /// Which writers this peer was in contact with when it made a pass.
 #[derive(Clone)]
@@ -96,8 +97,8 @@ impl InvitationService {
                 Ok(ended.map(|(key, _)| Write::delete::<Invitations>(&key)).chain([write]).collect())
             };
             let made = steady_now();
-let confirmed_by = self.tables.write_confirmed(with_ended).await?;
-self.own_passes.lock().insert(key_of(&pass[..]), OwnPass { made, confirmed_by });
+            let confirmed_by = self.tables.write_confirmed(with_ended).await?;
+            self.own_passes.lock().insert(key_of(&pass[..]), OwnPass { made, confirmed_by });
         }
         let invitation = Invitation { secret: self.secret()?, peer: self.roster.local, addresses, pass };
         Ok(Invited { word: invitation.word(), notes })
@@ -118,7 +119,9 @@ self.own_passes.lock().insert(key_of(&pass[..]), OwnPass { made, confirmed_by })
         let check = |known: &Rows| match known.get::<Invitations>(&key_of(pass)) {
             Some(end) if now() < end => Ok(()),
             _ => {
-                let cause = "it is more than 24 hours old, or the secret has been rotated since; ask for a new one".to_owned();
+                let cause =
+                    "it is more than 24 hours old, or the secret has been rotated since; ask for a new one"
+                        .to_owned();
                 Err(ApiError::Impossible { what: "use the invitation", cause })
             }
         };
@@ -129,33 +132,35 @@ self.own_passes.lock().insert(key_of(&pass[..]), OwnPass { made, confirmed_by })
     }
 
     /// Fails if a rotation that this peer has missed may have cancelled `pass`. Any one writer can rotate behind a broken link.
-async fn check_not_cancelled(&self, pass: &[u8]) -> Result<(), ApiError> {
-let own = self.own_passes.lock().get(&key_of(pass)).cloned();
-let in_touch = async {
-    while !self.reaches_all_who_could_cancel(own.as_ref()).await { sleep(Duration::from_millis(200)).await; }
-};
-let cause = "the inviting peer is out of touch with another writer, and a rotation of the secret may have \
+    async fn check_not_cancelled(&self, pass: &[u8]) -> Result<(), ApiError> {
+        let own = self.own_passes.lock().get(&key_of(pass)).cloned();
+        let in_touch = async {
+            while !self.reaches_all_who_could_cancel(own.as_ref()).await {
+                sleep(Duration::from_millis(200)).await;
+            }
+        };
+        let cause = "the inviting peer is out of touch with another writer, and a rotation of the secret may have \
                      cancelled the invitation; ask that peer for a new one";
         let refusal = |_| ApiError::Impossible { what: "use the invitation", cause: cause.to_owned() };
         timeout(CONTACT_LIMIT, in_touch).await.map_err(refusal)
     }
 
     async fn reaches_all_who_could_cancel(&self, own: Option<&OwnPass>) -> bool {
-    let mut writers = BTreeSet::from_iter(self.sync_status.writers().await.into_keys());
-    writers.retain(|writer| !self.roster.is_foreign(writer));
-    match own {
-        // The operator has made the invitation while the other writers were silent already.
-        Some(OwnPass { made, confirmed_by }) => {
-            let returned = self.sync_status.writers_reached_since(*made);
-            writers.retain(|writer| confirmed_by.contains(writer) || returned.contains(writer));
+        let mut writers = BTreeSet::from_iter(self.sync_status.writers().await.into_keys());
+        writers.retain(|writer| !self.roster.is_foreign(writer));
+        match own {
+            // The operator has made the invitation while the other writers were silent already.
+            Some(OwnPass { made, confirmed_by }) => {
+                let returned = self.sync_status.writers_reached_since(*made);
+                writers.retain(|writer| confirmed_by.contains(writer) || returned.contains(writer));
+            }
+            None if self.tables.trust.may_have_missed_rotation() => return false,
+            None => {}
         }
-        None if self.tables.trust.may_have_missed_rotation() => return false,
-        None => {}
+        self.sync_status.is_answered_by_all(&writers).await
     }
-    self.sync_status.is_answered_by_all(&writers).await
-}
 
-fn is_confirmed(&self, address: &Multiaddr) -> bool {
+    fn is_confirmed(&self, address: &Multiaddr) -> bool {
         !self
             .network
             .unconfirmed_addresses()

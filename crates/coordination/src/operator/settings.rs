@@ -4,11 +4,13 @@ use crate::{Tables, roster::Roster};
 use cluster_core::{
     PeerId,
     cluster_settings::{ClusterSettings, SettingsEdit},
+    policy::{NO_POLICY, Policies},
     ports::{
         SettingsApi,
         cluster_api::{Answer, ApiError},
         settings_api::SettingsReport,
     },
+    tables::Rows,
 };
 use std::{collections::BTreeSet, sync::Arc};
 use tokio::sync::watch;
@@ -27,7 +29,7 @@ impl SettingsService {
 
     fn warnings(&self) -> Vec<String> {
         let roster = &self.roster;
-        let shared = *self.roster.settings.borrow();
+        let shared = self.roster.settings.borrow().clone();
         if shared == ClusterSettings::default() {
             return Vec::new();
         }
@@ -58,17 +60,25 @@ impl SettingsService {
 
 impl SettingsApi for SettingsService {
     fn get(&self) -> SettingsReport {
-        let shared = *self.roster.settings.borrow();
+        let shared = self.roster.settings.borrow().clone();
         let (replication, grace_period) = self.roster.own_settings;
-        let own = ClusterSettings { replication: Some(replication), grace_period: Some(grace_period) };
+        let own = ClusterSettings {
+            replication: Some(replication),
+            grace_period: Some(grace_period),
+            default_policy: Some(NO_POLICY.to_owned()),
+        };
         SettingsReport { shared, own, warnings: self.warnings() }
     }
 
     fn edit(&self, changes: Vec<(String, Option<String>)>) -> Answer<'_, SettingsReport> {
         Box::pin(async move {
             let refused = |cause| ApiError::Impossible { what: "change the settings", cause };
-            let edit = || SettingsEdit::parse(&changes, self.roster.default_replication());
-            self.tables.write(|_| edit().map(SettingsEdit::writes).map_err(refused)).await?;
+            let writes = |rows: &Rows| {
+                let edit = SettingsEdit::parse(&changes, self.roster.default_replication())?;
+                edit.check_default_policy(&Policies::of(rows), self.roster.default_replication())?;
+                Ok(edit.writes())
+            };
+            self.tables.write(|rows| writes(rows).map_err(refused)).await?;
             Ok(self.get())
         })
     }

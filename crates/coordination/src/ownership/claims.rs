@@ -6,6 +6,7 @@
 mod admission;
 mod copies;
 mod go_shards;
+mod policies;
 mod reconciler;
 mod replacement;
 mod requests;
@@ -20,7 +21,7 @@ pub(crate) use uploads::{Kept, UploadedRoot};
 
 use crate::{PinService, Tables, pinset_reader::PinsetReader, roster::Roster, status::ClusterStatus};
 use cluster_core::{
-    PeerId, Pin, PinKey,
+    Pin, PinKey,
     claims::{Action, Admission, Claim, ClaimChange, ClaimId, Owner, Rules},
     ports::{
         IpfsConnector,
@@ -90,9 +91,11 @@ impl ClaimService {
     /// Which peers the derived pin needs is known only where the change is applied, so the candidates always go with it.
     async fn submit(&self, mut operation: Operation) -> Result<(Pin, Etag), ApiError> {
         self.tables.prepare_for_claims().await?;
+        if let Some(ClaimChange { action: Action::Put { claim, .. }, .. }) = operation.kind.claim() {
+            self.check_beside_other_claims(claim).await?;
+        }
         if operation.kind.pin().is_none_or(|pin| !pin.is_everywhere()) {
-            let staying = self.staying_holders(&operation).await?;
-            operation.ranked_candidates.extend(self.roster.candidates_for_claim(&staying));
+            self.add_candidates(&mut operation).await?;
         }
         let mut is_fetched = false;
         if let OperationKind::Claim(change) = &mut operation.kind {
@@ -125,17 +128,6 @@ impl ClaimService {
             Err(ApiError::Submit(SubmitError::Rejected(_))) => Ok(()),
             outcome => outcome,
         }
-    }
-
-    /// Lists the peers that come before the candidates when `operation` is applied, so that these can be spread around them.
-    async fn staying_holders(&self, operation: &Operation) -> Result<Vec<PeerId>, ApiError> {
-        // Without sites, the order does not depend on them, and each claim saves a read of the store.
-        if !self.roster.tags_of(&self.roster.running()).differ() {
-            return Ok(Vec::new());
-        }
-        let current = self.pinset.pin_of(operation.kind.key()).await?;
-        let pins = current.iter().map(|(pin, _)| pin).chain(operation.kind.pin());
-        Ok(pins.flat_map(|pin| &pin.allocations).chain(&operation.ranked_candidates).copied().collect())
     }
 
     /// Returns the newest rules that all members of Raft know.

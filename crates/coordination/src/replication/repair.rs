@@ -8,12 +8,14 @@ mod health_watch;
 mod incomplete_copies;
 mod lagging_peers;
 mod live_copies;
+mod placement_watch;
 mod planner_worker;
 mod problems;
 mod recent_writes;
 mod sharded_roots;
 mod shared_blocks;
-mod spread_watch;
+mod sites;
+mod sizes;
 mod state_health;
 mod survey;
 
@@ -28,7 +30,7 @@ use cluster_core::{
     PeerId, PinKey,
     pinset::search::FoundPins,
     planner::{PlannerConfig, Progress},
-    ports::repair_api::Problem,
+    ports::repair_api::{Problem, Supposed},
     ports::{
         Members, RepairApi,
         cluster_api::Answer,
@@ -64,11 +66,13 @@ pub struct RepairService {
 }
 
 impl RepairApi for RepairService {
-    fn content_health(&self) -> Answer<'_, ContentHealth> {
-        Box::pin(async {
+    fn content_health(&self, without: Vec<Supposed>) -> Answer<'_, ContentHealth> {
+        Box::pin(async move {
             let disks = Box::pin(self.disks.problems());
-            let (health, disks) = futures_util::future::join(self.judge_copies(Unit::Root), disks).await;
+            let (health, disks) =
+                futures_util::future::join(self.judge_copies(Unit::Root, &without), disks).await;
             let mut health = health?;
+            Box::pin(self.add_bytes_at_risk(&mut health)).await;
             health.problems.extend(disks);
             let too_old = self.roster.describe_writers_older_than(Release::PREVIOUS);
             health.problems.extend(too_old.map(Problem::general));

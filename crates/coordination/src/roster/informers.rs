@@ -39,6 +39,7 @@ const MEMBERS_PER_GAP: usize = 50;
 #[derive(Debug, Clone)]
 pub struct Informers {
     pub(crate) budget: super::storage_budget::StorageBudget,
+    pub(crate) growth: super::growth::Growth,
     /// Requests caused by this peer's own events.
     bursts: watch::Sender<()>,
     /// Requests caused by new listeners. They have their own [`BURST_GAP`]: a starting peer makes its first burst before
@@ -58,6 +59,7 @@ impl Informers {
     pub fn new(informer_trigger: u64) -> Self {
         Self {
             budget: Default::default(),
+            growth: Default::default(),
             bursts: watch::Sender::new(()),
             greetings: watch::Sender::new(()),
             every_pins: informer_trigger,
@@ -158,7 +160,11 @@ impl InformersWorker {
     /// a daemon that is slow to report its space delays no other metric.
     pub async fn run(self) {
         let config = &self.config;
-        let ping = Gauge::Ping { peername: &config.peername, interval: config.ping_interval };
+        let ping = Gauge::Ping {
+            peername: &config.peername,
+            tags: config.tags.as_ref(),
+            interval: config.ping_interval,
+        };
         tokio::join!(
             self.keep_broadcasting(Some(ping)),
             self.keep_broadcasting(config.tags.as_ref().map(Gauge::Tags)),

@@ -33,6 +33,8 @@ pub enum InventoryQuery {
     NewBytes(Vec<Root>),
     /// Answered with the bytes that only each of these pins needs, or `null` if that is not known.
     UnsharedBytes(Vec<Root>),
+    /// Answered with the sizes of its pins, by their holders and policies.
+    Sizes,
     /// Answered with the uploads that have no pin yet.
     Uploads,
     /// Answered with the state that the pinset does not show.
@@ -130,4 +132,22 @@ pub(crate) struct Strays {
     /// When the last of the daemon's other pins entered its state, in milliseconds since 1970 by the peer's clock. Until
     /// then, it may have been a stray. 0.6.0 does not say.
     pub(crate) last_change: Option<u64>,
+}
+
+/// The sizes of the pins that a peer has.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Sizes {
+    pub(crate) groups: Vec<SizeOfGroup>,
+    /// The size of its repository some time ago, and that time in seconds.
+    pub(crate) earlier: Option<(u64, u64)>,
+}
+
+/// The pins that have the same holders and policies.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SizeOfGroup {
+    /// Their IDs, sorted; none for the pins on every peer.
+    pub(crate) holders: Vec<String>,
+    pub(crate) policy: String,
+    /// Their sizes, added up.
+    pub(crate) bytes: u64,
 }

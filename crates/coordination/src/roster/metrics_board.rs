@@ -5,10 +5,11 @@ use crate::{PeerReport, PingValue};
 use cluster_core::{
     Metric, PeerId, UnixMillis,
     clocks::Clock,
-    metric::{PING, UnixNanos},
+    metric::{PING, TAG_PREFIX, UnixNanos},
     monitor::{MetricRefusal, Monitor, MonitorCounts, Taken},
     peer_state::Ping,
     placement,
+    policy::Tags,
     ports::{PeerSet, health_api::Alert, swarm::Verdict},
 };
 use cluster_runtime::{now, round, steady_now};
@@ -248,14 +249,16 @@ impl MetricsBoard {
         placement::by_metrics(&metrics, named, admit)
     }
 
-    /// Returns the values of the tags that `peer` has sent last, even if they have expired. A tag after another kind of metric does
-    /// not count, because that metric has already put each peer into a group of its own.
-    pub(super) fn tags(&self, allocate_by: &[String], peer: &PeerId) -> Vec<String> {
-        let state = self.state.lock();
-        let tags = allocate_by
-            .iter()
-            .map_while(|name| state.monitor.last(name, peer).filter(|metric| metric.partitionable));
-        tags.map(|tag| tag.value.clone()).collect()
+    /// Returns the tags that `peer` has sent last, even if they have expired.
+    pub(super) fn tags(&self, peer: &PeerId) -> Option<Arc<Tags>> {
+        self.read_ping(peer, PingValue::all_tags).flatten().or_else(|| {
+            let state = self.state.lock();
+            let tag = |metric: &Metric| {
+                Some((metric.name.strip_prefix(TAG_PREFIX)?.to_owned(), metric.value.clone()))
+            };
+            let tags = Tags::from_iter(state.monitor.all_of(peer).filter_map(tag));
+            (!tags.is_empty()).then(|| tags.into())
+        })
     }
 
     /// Returns named counters of the metrics that were refused, had an excessive TTL capped, or arrived already

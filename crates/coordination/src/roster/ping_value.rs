@@ -2,16 +2,27 @@
 //! (reference/behaviour.md#metrics-of-peers).
 
 use cluster_core::{
-    Multiaddr, PeerId, UnixMillis, peer_state::IpfsHealth, planner::Candidacy, ports::ipfs_connector::IpfsId,
+    Multiaddr, PeerId, UnixMillis,
+    peer_state::IpfsHealth,
+    planner::Candidacy,
+    policy::{DEFAULT_SITE, SITE, Tags},
+    ports::ipfs_connector::IpfsId,
     release::Release,
 };
 use multiaddr::Protocol;
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
+use std::{
+    net::IpAddr,
+    sync::{Arc, LazyLock},
+};
 
 /// Maximum number of IPFS daemon addresses included in a ping, to stay within other peers' size limit for metrics. A
 /// daemon typically has about a dozen.
 const MAX_ADDRESSES: usize = 128;
+
+/// The tags of a peer whose operator has set none.
+pub(crate) static DEFAULT_TAGS: LazyLock<Arc<Tags>> =
+    LazyLock::new(|| Arc::new([(SITE.to_owned(), DEFAULT_SITE.to_owned())].into()));
 
 /// The information about itself that a peer includes in its ping.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -24,6 +35,8 @@ pub struct PingValue {
     pub ipfs_addresses: Vec<Multiaddr>,
     /// `None` from a Go peer.
     pub report: Option<PeerReport>,
+    /// All its tags, unless they are the default ones. Their metrics arrive one by one, so a policy could be judged by a part.
+    pub tags: Option<Arc<Tags>>,
 }
 
 /// What a peer tells the planners of the others (internals/wire-protocol.md#metric-messages).
@@ -116,6 +129,8 @@ struct PingJson {
     ipfs_addresses: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     report: Option<PeerReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tags: Option<Tags>,
 }
 
 impl PingValue {
@@ -133,12 +148,19 @@ impl PingValue {
                 .cloned()
                 .collect(),
             report: None,
+            tags: None,
         }
     }
 
     /// Returns whether `sender`, whose ping this is, has an embedded node.
     pub(crate) fn has_node(&self, sender: &PeerId) -> bool {
         self.ipfs_id == Some(*sender) || self.report.is_some_and(|report| report.public_node)
+    }
+
+    /// Returns all tags of the sender; `None` if it does not put them into its pings.
+    pub(super) fn all_tags(&self) -> Option<Arc<Tags>> {
+        let sends_them = self.report.is_some_and(|report| report.release >= Release::V0_7);
+        sends_them.then(|| self.tags.clone().unwrap_or_else(|| DEFAULT_TAGS.clone()))
     }
 
     /// Serializes the ping's payload as JSON.
@@ -148,6 +170,7 @@ impl PingValue {
             ipfs_id: self.ipfs_id.map(|id| id.to_string()).unwrap_or_default(),
             ipfs_addresses: self.ipfs_addresses.iter().map(Multiaddr::to_string).collect(),
             report: self.report,
+            tags: self.tags.as_deref().cloned(),
         };
         // Serialization cannot fail, because the struct contains only strings and numbers.
         serde_json::to_string(&json).unwrap_or_default()
@@ -162,6 +185,7 @@ impl PingValue {
             ipfs_id: json.ipfs_id.parse().ok(),
             ipfs_addresses: json.ipfs_addresses.iter().filter_map(|a| a.parse().ok()).collect(),
             report: json.report,
+            tags: json.tags.map(Arc::new),
         }
     }
 }

@@ -24,48 +24,60 @@ enum Sponsor {
 
 impl Roster {
     /// Returns whether `peer` would be trusted, but has never shown the secret of the last rotation, and nobody who has speaks for it.
-pub(crate) fn is_shut_out(&self, peer: &PeerId) -> bool {
-    let mut seen = BTreeSet::new();
-    let mut peer = *peer;
-    // A removed writer can still invite and name others through a peer that has missed its removal, and they can in turn.
-    while self.is_left_out(&peer) && !self.trust.is_familiar(&peer) && !self.network.uses_current_secret(&peer) {
-        match self.sponsor_of(&peer) {
-            Sponsor::Operator => return false,
-            Sponsor::Writer(writer) if !self.is_forgotten(&writer) && seen.insert(writer) => peer = writer,
-            Sponsor::Writer(_) | Sponsor::Nobody => return true,
+    pub(crate) fn is_shut_out(&self, peer: &PeerId) -> bool {
+        let mut seen = BTreeSet::new();
+        let mut peer = *peer;
+        // A removed writer can still invite and name others through a peer that has missed its removal, and they can in turn.
+        while self.is_left_out(&peer)
+            && !self.trust.is_familiar(&peer)
+            && !self.network.uses_current_secret(&peer)
+        {
+            match self.sponsor_of(&peer) {
+                Sponsor::Operator => return false,
+                Sponsor::Writer(writer) if !self.is_forgotten(&writer) && seen.insert(writer) => {
+                    peer = writer
+                }
+                Sponsor::Writer(_) | Sponsor::Nobody => return true,
+            }
         }
+        false
     }
-    false
-}
 
-/// Returns whether `peer` is left out of the last rotation, and its place depends on more than the operator's own word.
-pub(crate) fn needs_witness(&self, peer: &PeerId) -> bool {
-    self.is_left_out(peer) && match self.trust.standing(peer) {
-        Standing::HasSecret | Standing::Stranger => true,
-        _ => matches!(self.sponsor_of(peer), Sponsor::Writer(writer) if self.is_forgotten(&writer)),
+    /// Returns whether `peer` is left out of the last rotation, and its place depends on more than the operator's own word.
+    pub(crate) fn needs_witness(&self, peer: &PeerId) -> bool {
+        self.is_left_out(peer)
+            && match self.trust.standing(peer) {
+                Standing::HasSecret | Standing::Stranger => true,
+                _ => matches!(self.sponsor_of(peer), Sponsor::Writer(writer) if self.is_forgotten(&writer)),
+            }
     }
-}
 
-/// Returns whether `peer` is no recipient of the last rotation, and no writer has seen it with the new secret.
-fn is_left_out(&self, peer: &PeerId) -> bool {
-    let is_no_recipient = self.rows().get::<SecretRotation>(&()).is_some_and(|rotation| !rotation.includes(peer));
-    is_no_recipient && !self.is_raft && !self.witnessed().contains(peer)
-}
+    /// Returns whether `peer` is no recipient of the last rotation, and no writer has seen it with the new secret.
+    fn is_left_out(&self, peer: &PeerId) -> bool {
+        let is_no_recipient =
+            self.rows().get::<SecretRotation>(&()).is_some_and(|rotation| !rotation.includes(peer));
+        is_no_recipient && !self.is_raft && !self.witnessed().contains(peer)
+    }
 
-fn sponsor_of(&self, peer: &PeerId) -> Sponsor {
-    let writer = match self.trust.standing(peer) {
-        Standing::HasSecret | Standing::Stranger => self.trust.named_by(peer),
-        Standing::Invited => self.trust.rows().versions::<Trusted>().find(|(invited, ..)| invited == peer).map(|(.., signer)| signer),
-        _ => return Sponsor::Operator,
-    };
-    writer.map_or(Sponsor::Nobody, Sponsor::Writer)
-}
+    fn sponsor_of(&self, peer: &PeerId) -> Sponsor {
+        let writer = match self.trust.standing(peer) {
+            Standing::HasSecret | Standing::Stranger => self.trust.named_by(peer),
+            Standing::Invited => self
+                .trust
+                .rows()
+                .versions::<Trusted>()
+                .find(|(invited, ..)| invited == peer)
+                .map(|(.., signer)| signer),
+            _ => return Sponsor::Operator,
+        };
+        writer.map_or(Sponsor::Nobody, Sponsor::Writer)
+    }
 
-/// Lists the peers whose role a writer has noted: by a row if it follows, and otherwise by a tombstone. A removed writer
-/// may have taken an old secret for the current one.
+    /// Lists the peers whose role a writer has noted: by a row if it follows, and otherwise by a tombstone. A removed writer
+    /// may have taken an old secret for the current one.
     pub(crate) fn witnessed(&self) -> BTreeSet<PeerId> {
         let rows = self.rows();
-let noted = rows.versions::<Follows>().filter(|(.., witness)| !self.is_forgotten(witness));
-noted.map(|(peer, ..)| peer).collect()
+        let noted = rows.versions::<Follows>().filter(|(.., witness)| !self.is_forgotten(witness));
+        noted.map(|(peer, ..)| peer).collect()
     }
 }

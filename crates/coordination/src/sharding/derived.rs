@@ -2,7 +2,7 @@
 
 use super::{Sharding, tenants::public_options};
 use cluster_core::{
-    PinDepth, PinKey, PinOptions,
+    PinDepth, PinKey,
     claims::{self, Claim},
     ports::cluster_api::ApiError,
     shards::{Record, State, read},
@@ -56,8 +56,8 @@ impl Sharding {
         if !self.pinset.view(move |view| read::strands_dependents(view, &own)).await? {
             return Ok(());
         }
-        let factors = self.wanted(&Record { is_derived: true, ..ended.clone() }).await?.factors;
-        let options = PinOptions { replication: factors, ..public_options(&ended.options) };
+        let wanted = self.wanted(&Record { is_derived: true, ..ended.clone() }).await?;
+        let options = public_options(&wanted.placing(ended).options);
         // Other peers compare this time with the ends of claims, so it must not come from a clock that is ahead.
         let record = ended.revived(random(), options, self.roster.local, self.roster.earliest_time());
         let record = Record { is_derived: true, ..record };

@@ -118,13 +118,13 @@ impl Sharding {
             *self.local.compared.lock() = (record.id, Vec::new());
             return Ok(None);
         }
-        let factors = read::wanted(view, &record)?.factors;
+        let wanted = read::wanted(view, &record)?;
         let (page, next) =
             claims::read::listed(view, &record.owner(), false, Some(&position), COMPARED_AT_ONCE)?;
-        let has_other_factors = page.iter().any(|claim| {
-            claim.is_live() && Some(claim.pin.cid) != record.root && claim.pin.options.replication != factors
-        });
-        let differs = has_other_factors || has_late_pin(view, &record)?;
+        let is_placed_otherwise = page
+            .iter()
+            .any(|claim| claim.is_live() && Some(claim.pin.cid) != record.root && !wanted.is_met_by(claim));
+        let differs = is_placed_otherwise || has_late_pin(view, &record)?;
         // A label is tried once in each turn, since it may need a manifest that is out of reach.
         let needs_label = has_labels && next.is_none() && lacks_label(view, &record)?;
         *self.local.compared.lock() = match next {
@@ -150,5 +150,5 @@ fn has_late_pin(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError
 fn lacks_label(view: &dyn Snapshot, record: &Record) -> Result<bool, StoreError> {
     let Some(layout) = record.layout else { return Ok(false) };
     let claims = claims::read::on(view, &PinKey::from_cid(&layout.manifest), Some(&record.owner()))?;
-    Ok(claims.iter().any(|claim| claim.is_live() && claim.pin.options.metadata != exports::label(record)))
+    Ok(claims.iter().any(|claim| claim.is_live() && !exports::is_labelled(claim, record)))
 }

@@ -176,9 +176,8 @@ impl Sharding {
             self.take_over_late_pin(&record).await?;
         }
         let earlier = self.parts_of_versions(&record, root).await?;
-        let factors = self.wanted(&record).await?.factors;
-        let mut builder =
-            Builder::new(self.clone(), record.with_factors(factors), self.measure_rooms().await);
+        let placing = self.wanted(&record).await?.placing(&record);
+        let mut builder = Builder::new(self.clone(), placing, self.measure_rooms().await);
         builder.quota_room = self.quota_room(&record).await?;
         let outcome = builder.complete(root, earlier).await.map(|completed| completed.layout);
         drop(builder);

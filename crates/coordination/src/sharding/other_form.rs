@@ -104,7 +104,9 @@ impl Sharding {
         let uploaded = record.to_pin().ok_or(ApiError::NotPinned)?;
         let mut stronger = whole.strengthened_by(&uploaded);
         if stronger.options != whole.options {
-            stronger.fill_allocations(self.roster.candidates_for_claim(&stronger.allocations));
+            stronger.fill_allocations(
+                self.roster.candidates_for_claim(stronger.options.policy(), &stronger.allocations),
+            );
             let edit = Operation::new(OperationKind::Pin(stronger.into()));
             let edit = Operation { precondition: Precondition::IfMatch(etag), ..edit };
             self.claims.pin_service.submit(edit).await?;

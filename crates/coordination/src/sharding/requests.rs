@@ -115,9 +115,7 @@ pub(super) fn inherit(asked: &mut PinOptions, old: &PinOptions) {
     if asked.name.is_empty() {
         asked.name.clone_from(&old.name);
     }
-    if asked.metadata.is_empty() {
-        asked.metadata.clone_from(&old.metadata);
-    }
+    asked.inherit_metadata(old);
 }
 
 pub(super) fn check_recursive(pin: &Pin) -> Result<(), ApiError> {
@@ -200,6 +198,11 @@ impl PinsWithRoots {
             inherit(&mut pin.options, &old.options);
         }
         pin.created = before.as_ref().and_then(|(old, _)| old.inherited_creation());
+        sharding.roster.apply_policy(
+            &Owner::Operator,
+            &mut pin.options,
+            before.as_ref().map(|(old, _)| old),
+        )?;
         pin.options = sharding.check_options(pin.options, expires_in)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
         let current = current.filter(|record| record.state == State::Splitting || record.layout.is_some());
@@ -226,6 +229,7 @@ impl PinsWithRoots {
             .map_err(rejected)?;
         inherit(&mut request.pin.options, &record.options);
         request.pin.created = record.to_pin().and_then(|root| root.created);
+        sharding.roster.apply_policy(&Owner::Operator, &mut request.pin.options, record.to_pin().as_ref())?;
         request.pin.options = sharding.check_options(request.pin.options, request.expires_in)?;
         sharding.check_change(&request.by, record.to_pin().as_ref(), &request.pin)?;
         if request.pin.depth != PinDepth::RECURSIVE {
@@ -249,6 +253,7 @@ impl PinsWithRoots {
         let sharding = &self.sharding;
         let root = request.pin.key();
         check_recursive(&request.pin)?;
+        sharding.roster.apply_policy(&Owner::Operator, &mut request.pin.options, None)?;
         request.pin.options.replication = request.pin.options.replication.or(record.options.replication);
         request.pin.allocations = sharding.holders_for_whole(&record, &request.pin.options).await?;
         let pinned = self.whole.pin(request).await?;
@@ -402,8 +407,11 @@ impl Sharding {
         peers.retain(|peer| rooms.free_on(peer).saturating_add(held_by(peer)) >= size);
         // Those that hold the most shards have the least to fetch.
         peers.sort_by_key(|peer| std::cmp::Reverse(held_by(peer)));
-        let mut peers =
-            self.roster.order(peers, Occasion { named: &options.user_allocations, ..Occasion::default() });
+        let mut peers = self.roster.order(
+            peers,
+            options.policy(),
+            Occasion { named: &options.user_allocations, ..Occasion::default() },
+        );
         if peers.len() < min {
             let size = ByteSize::readable(size, size);
             let cause = format!(

@@ -62,7 +62,7 @@ impl Sharding {
     }
 
     /// Finds the peers that store each block.
-    pub(super) async fn locate(&self, cids: &[LongCid]) -> Vec<Vec<PeerId>> {
+    pub(crate) async fn locate(&self, cids: &[LongCid]) -> Vec<Vec<PeerId>> {
         let query = &UploadQuery::Stored(cids.iter().map(LongCid::to_string).collect());
         let ask = |peer: PeerId| async move {
             (peer, query.ask::<Vec<bool>>(&self.roster, peer).await.unwrap_or_default())
@@ -132,8 +132,13 @@ impl Rooms {
         let ReplicationPolicy::Between { min, max } = policy else {
             let all = Vec::from_iter(usable.into_iter().filter(|peer| roster.holds_all(peer)));
             let receivers = all.clone();
-            let spares = Vec::new();
-            return Ok(Destinations { receivers, allocations: all, everywhere: true, wanted: 1, spares });
+            return Ok(Destinations {
+                receivers,
+                allocations: all,
+                everywhere: true,
+                wanted: 1,
+                ..Destinations::default()
+            });
         };
         let need_no_room = [occasion.staying, occasion.have_blocks].concat();
         let mut peers = roster.eligible(&options.user_allocations);
@@ -141,10 +146,19 @@ impl Rooms {
         peers.retain(|peer| usable.contains(peer));
         let available = peers.len();
         peers.retain(|peer| need_no_room.contains(peer) || self.fits(peer, size));
-        let mut ranked =
-            roster.order_for_claim(peers, Occasion { named: &options.user_allocations, ..occasion });
+        let mut ranked = roster.order_for_claim(
+            peers,
+            options.policy(),
+            Occasion { named: &options.user_allocations, ..occasion },
+        );
         // A Go peer cannot be asked for blocks, so a shard on Go peers alone could not be read.
         if ranked.len() < min || ranked.iter().take(max).all(|peer| roster.is_go_peer(peer)) {
+            if !options.policy().is_empty() {
+                let layout = roster.layout_of(&roster.possible_holders());
+                roster
+                    .check_peers(&layout, options.policy(), min, &usable)
+                    .or_else(|cause| impossible("follow the policy", cause))?;
+            }
             if usable.len() < min {
                 return Err(rejected(Rejection::NotEnoughPeers { needed: min, wanted: max, available }));
             }
@@ -168,6 +182,7 @@ impl Rooms {
             everywhere: false,
             wanted: min,
             spares,
+            policy: options.policy().to_owned(),
         })
     }
 }

@@ -22,7 +22,7 @@ impl Sharding {
         if self.inherit_from_unseen_pin(record).await? {
             return Ok(());
         }
-        let placing = record.with_factors(self.wanted(record).await?.factors);
+        let placing = self.wanted(record).await?.placing(record);
         let (parts, unlisted) = self.claim_parts(&placing, layout).await?;
         self.end_imported_pins(record, &parts).await?;
         self.label_manifest(record).await?;
@@ -73,9 +73,12 @@ impl Sharding {
 
     async fn claimed_parts(&self, record: &Record) -> Result<Claimed, ApiError> {
         let own = record.clone();
-        let factors = record.options.replication;
+        let wanted = record.options.clone();
         let entry = move |claim: &Claim| {
-            Part::of(claim).map(|part| (part.cid, (part, claim.pin.options.replication == factors)))
+            let has = &claim.pin.options;
+            Part::of(claim).map(|part| {
+                (part.cid, (part, has.replication == wanted.replication && has.policy() == wanted.policy()))
+            })
         };
         Ok(self.pinset.view(move |view| read::claims_of(view, &own, entry)).await?.into_iter().collect())
     }
@@ -117,15 +120,14 @@ impl Sharding {
     /// Puts the record into the pin of its manifest, once all writers would derive that pin alike.
     pub(super) async fn label_manifest(&self, record: &Record) -> Result<(), ApiError> {
         let Some(layout) = record.layout else { return Ok(()) };
-        let label = exports::label(record);
         let claim = self.claims.get(&record.owner(), (layout.manifest, 0)).await?;
-        let Some(mut claim) = claim.filter(|it| it.is_live() && it.pin.options.metadata != label) else {
+        let Some(mut claim) = claim.filter(|it| it.is_live() && !exports::is_labelled(it, record)) else {
             return Ok(());
         };
         if self.roster.require(Release::V0_7).await.is_err() {
             return Ok(());
         }
-        claim.pin.options.metadata = label;
+        claim.pin.options.metadata.extend(exports::label(record));
         self.put_claim(claim).await
     }
 

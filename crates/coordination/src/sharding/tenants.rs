@@ -43,6 +43,7 @@ impl PinsWithRoots {
             Some(from) => own_pin(PinKey::from_cid(&from)).await?,
             None => None,
         };
+        sharding.roster.apply_policy(&owner, &mut request.pin.options, before.as_ref())?;
         let has_shards = |pin: &Option<Pin>| pin.as_ref().is_some_and(|pin| pin.kind == PinKind::Meta);
         if let Some(before) = before.as_ref().filter(|_| is_sharded.is_some()) {
             inherit(&mut request.pin.options, &before.options);
@@ -67,7 +68,9 @@ impl PinsWithRoots {
 /// Returns the options that a record has of a tenant's pin. Every peer gets records, so they say nothing about the tenant.
 pub(super) fn public_options(options: &PinOptions) -> PinOptions {
     let PinOptions { replication, shard_size, pin_update, .. } = *options;
-    PinOptions { replication, shard_size, pin_update, ..PinOptions::default() }
+    let mut public = PinOptions { replication, shard_size, pin_update, ..PinOptions::default() };
+    public.set_policy(options.policy());
+    public
 }
 
 impl Sharding {
@@ -125,7 +128,9 @@ impl Sharding {
     async fn check_room_for_whole(self: &Arc<Self>, owner: &Owner, pin: &Pin) -> Result<(), ApiError> {
         let Some(record) = self.current(pin.key()).await? else { return Ok(()) };
         let replication = self.claims.factors(owner, pin.options.replication);
-        self.holders_for_whole(&record, &PinOptions { replication, ..PinOptions::default() }).await.map(drop)
+        self.holders_for_whole(&record, &PinOptions { replication, ..public_options(&pin.options) })
+            .await
+            .map(drop)
     }
 
     /// Returns the status of the shards on which a tenant's claim relies; `None` until their record has arrived.

@@ -93,9 +93,10 @@ impl ShardedUpload {
 
     /// Returns the peers that may get shards, for the lines of the response.
     pub(crate) fn candidates(&self) -> Destinations {
-        let allocations = self.builder.sharding.usable_peers();
-        let (receivers, spares) = Default::default();
-        Destinations { receivers, allocations, everywhere: false, wanted: 0, spares }
+        let Builder { sharding, record, .. } = &self.builder;
+        let mut allocations = sharding.usable_peers();
+        allocations.retain(|peer| sharding.roster.is_allowed(peer, record.options.policy()));
+        Destinations { allocations, ..Destinations::default() }
     }
 
     pub(crate) async fn push(&mut self, block: Block) -> Result<(), ApiError> {

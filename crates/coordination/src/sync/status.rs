@@ -16,8 +16,8 @@ use crate::{
         peer_query::{PeerQuery, is_unknown},
     },
 };
-use cluster_core::{UnixMillis,
-    PeerId, go_duration,
+use cluster_core::{
+    PeerId, UnixMillis, go_duration,
     keyring::Keyring,
     ports::{Consensus, ConsistencyApi, Network, rpc::CallError},
     shards,
@@ -157,12 +157,16 @@ impl SyncStatus {
     }
 
     /// Lists the writers that have come or returned after `time`, by the steady clock.
-pub(crate) fn writers_reached_since(&self, time: UnixMillis) -> Vec<PeerId> { self.state.touch.lock().reached_since(time) }
+    pub(crate) fn writers_reached_since(&self, time: UnixMillis) -> Vec<PeerId> {
+        self.state.touch.lock().reached_since(time)
+    }
 
-/// Returns whether all `writers` answer.
-pub(crate) async fn is_answered_by_all(&self, writers: &BTreeSet<PeerId>) -> bool { self.ask_for_settings(writers).await.len() == writers.len() }
+    /// Returns whether all `writers` answer.
+    pub(crate) async fn is_answered_by_all(&self, writers: &BTreeSet<PeerId>) -> bool {
+        self.ask_for_settings(writers).await.len() == writers.len()
+    }
 
-/// Gets the changes of `writer`. Returns whether they have all arrived.
+    /// Gets the changes of `writer`. Returns whether they have all arrived.
     pub(crate) async fn get_changes(&self, writer: PeerId, changes: Changes) -> Result<bool, CallError> {
         let mut vouches = false;
         let get = async {

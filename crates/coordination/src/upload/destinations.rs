@@ -22,10 +22,12 @@ impl Destinations {
     ) -> Result<Self, ApiError> {
         let roster = &service.roster;
         let departing = roster.departing();
-        let holders = Vec::from_iter(holders.iter().filter(|peer| !departing.contains(peer)).copied());
+        let may_receive =
+            |peer: &PeerId| !departing.contains(peer) && roster.is_allowed(peer, request.pin.policy());
+        let holders = Vec::from_iter(holders.iter().copied().filter(may_receive));
         let upload = Upload { service, request, holders };
         let destinations = upload.destinations().map_err(SubmitError::Rejected)?;
-        if request.is_local && !departing.contains(&roster.local) {
+        if request.is_local && may_receive(&roster.local) {
             return Ok(destinations.received_locally(roster, request));
         }
         Ok(destinations)
@@ -35,8 +37,11 @@ impl Destinations {
     fn received_locally(mut self, roster: &Roster, request: &AddRequest) -> Self {
         let local = vec![roster.local];
         if request.pin.user_allocations.is_empty() && !self.allocations.contains(&roster.local) {
-            self.allocations =
-                roster.order(self.allocations, Occasion { staying: &local, ..Occasion::default() });
+            self.allocations = roster.order(
+                self.allocations,
+                &self.policy,
+                Occasion { staying: &local, ..Occasion::default() },
+            );
             self.allocations.pop();
             self.allocations.push(roster.local);
         }
@@ -76,6 +81,7 @@ impl Upload<'_> {
             everywhere: false,
             wanted: min,
             spares,
+            policy: self.request.pin.policy().to_owned(),
         })
     }
 
@@ -92,7 +98,7 @@ impl Upload<'_> {
             allocations: peers,
             everywhere: true,
             wanted: 1,
-            spares: Vec::new(),
+            ..Destinations::default()
         })
     }
 
@@ -100,9 +106,14 @@ impl Upload<'_> {
         let staying = Vec::from_iter(self.holders.iter().filter(|holder| peers.contains(holder)).copied());
         let named = &self.request.pin.user_allocations;
         let occasion = Occasion { staying: &staying, named, have_blocks: sources, ..Occasion::default() };
+        let policy = self.request.pin.policy();
         let makes_claim = self.request.by.tenant.is_some() || self.request.is_version;
         let roster = &self.service.roster;
-        if makes_claim { roster.order_for_claim(peers, occasion) } else { roster.order(peers, occasion) }
+        if makes_claim {
+            roster.order_for_claim(peers, policy, occasion)
+        } else {
+            roster.order(peers, policy, occasion)
+        }
     }
 
     /// Lists the `eligible` peers that have most of an incremental upload. One that lacks room for what is new is left out, if

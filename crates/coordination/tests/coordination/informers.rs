@@ -284,6 +284,7 @@ async fn a_ping_repeats_what_the_ipfs_daemon_last_said() {
         ipfs_id: Some(id.id),
         ipfs_addresses: vec![reachable],
         report: None,
+        tags: None,
     };
     for _ in 0..3 {
         assert_eq!(PingValue::decode(&r.next(PING).await.1.value), value);

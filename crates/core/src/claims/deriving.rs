@@ -12,11 +12,12 @@ pub(super) fn holds(claim: &Claim, now: UnixMillis) -> bool {
     claim.is_live() && !claim.pin.is_expired_at(now)
 }
 
-/// Raises the factors, the depth and the lifetime of `pin` to those of `other`.
+/// Raises the factors, the depth and the lifetime of `pin` to those of `other`, and adds its policies.
 pub(super) fn raise(pin: &mut Pin, other: &Pin) {
     let options = &mut pin.options;
     options.replication = options.replication.at_least(other.options.replication);
     options.expire_at = options.expire_at.zip(other.options.expire_at).map(|(one, two)| one.max(two));
+    options.add_policies_of(&other.options);
     if other.depth != PinDepth::DIRECT {
         pin.depth = PinDepth::RECURSIVE;
     }
@@ -40,7 +41,7 @@ fn without_shards(claims: &[Claim], now: UnixMillis) -> Cow<'_, [Claim]> {
 
 /// The metadata of such a claim is the record of its root, which so gets into the exports of Go peers.
 fn is_labelled_manifest(claim: &Claim) -> bool {
-    claim.owner.shard_record().is_some() && !claim.pin.options.metadata.is_empty()
+    claim.owner.shard_record().is_some() && claim.pin.options.has_own_metadata()
 }
 
 /// Derives the pin, without allocations and times; `None` if no claim holds. Only the operator's claims give it a name and

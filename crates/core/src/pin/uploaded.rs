@@ -4,7 +4,11 @@
 //! In each function, `asked` is the pin that the upload would make of new content, with both factors filled in.
 
 use super::{Pin, PinDepth, ReplicationFactors, dropped::quoted};
-use crate::{PeerId, access::weakening};
+use crate::{
+    PeerId,
+    access::weakening,
+    policy::{NO_POLICY, POLICY_KEY},
+};
 
 impl Pin {
     /// Returns whether `asked` keeps the content less safely than this pin in any respect.
@@ -16,7 +20,10 @@ impl Pin {
     #[must_use]
     pub fn strengthened_by(&self, asked: &Self) -> Self {
         let mut pin = self.clone();
-        pin.options.replication = self.options.replication.at_least(asked.options.replication);
+        // Most uploads ask for every peer merely by default.
+        if self.options.policy().is_empty() || !asked.is_everywhere() {
+            pin.options.replication = self.options.replication.at_least(asked.options.replication);
+        }
         pin.options.expire_at =
             self.options.expire_at.zip(asked.options.expire_at).map(|(own, other)| own.max(other));
         if asked.depth != PinDepth::DIRECT {
@@ -28,12 +35,14 @@ impl Pin {
         pin
     }
 
-    /// Takes the name and the metadata that `asked` gives, and erases nothing that it leaves out.
+    /// Takes the name and the metadata that `asked` gives, and erases nothing that it leaves out. A policy is never replaced.
     pub fn take_labels(&mut self, asked: &Self) {
         if !asked.options.name.is_empty() {
             self.options.name.clone_from(&asked.options.name);
         }
-        self.options.metadata.extend(asked.options.metadata.clone());
+        let keeps_policy = !self.options.policy().is_empty() || self.is_everywhere();
+        let taken = asked.options.metadata.iter().filter(|(key, _)| !keeps_policy || *key != POLICY_KEY);
+        self.options.metadata.extend(taken.map(|(key, value)| (key.clone(), value.clone())));
     }
 
     /// Adds holders from `peers`, in that order, until there are as many as the factors allow.
@@ -65,7 +74,9 @@ impl Pin {
         if own.name != asked.options.name && !own.name.is_empty() {
             kept.push(format!("its name {}", quoted(&own.name)));
         }
-        if own.metadata != asked.options.metadata {
+        if own.policy() != asked.options.policy() {
+            kept.push(format!("its policy ({})", own.policy_entry().unwrap_or(NO_POLICY)));
+        } else if own.metadata != asked.options.metadata {
             kept.push("its metadata".to_owned());
         }
         kept

@@ -32,7 +32,7 @@ use std::{collections::BTreeMap, ops::Bound, path::Path};
 /// * 10: the index of the tables says what is due for names, IPNS records and claims.
 /// * 11: a name whose versions repeat a number is due at once. The index says which sharded roots are due, sorts them by time,
 ///   and counts them and their shards.
-/// * 12: the counts by holder set have the pins that the cluster has placed apart from the others.
+/// * 12: the counts by holder set also say who has chosen the holders, and by which policy.
 pub const FORMAT: u32 = 12;
 
 /// Key of the row in [`Tree::Meta`] that a migration leaves if the Merkle-CRDT has yet to go through its blocks.
@@ -305,7 +305,7 @@ fn reindex_names_and_roots(
 }
 
 /// Format 11 → 12: counts the pins by holder set again. An older release kept the values of newer peers as they came, but counted
-/// them without the field that it did not know.
+/// them without what it did not know.
 fn recount_holder_sets(
     store: &dyn Datastore,
     after: Option<Vec<u8>>,

@@ -1,6 +1,6 @@
 //! The running peers as places for copies.
 
-use super::PeerTags;
+use super::Layout;
 use crate::{PeerId, ports::content::SMALL_PIN};
 use std::collections::BTreeMap;
 
@@ -15,6 +15,8 @@ pub struct PeerSpace {
     pub free: u64,
     /// The bytes that its pins take; `None` for a Go peer.
     pub held: Option<u64>,
+    /// Whether its pins have blocks in common.
+    pub shares_blocks: bool,
     /// Whether `held` still lacks the sizes of more than a few pins.
     pub is_measuring: bool,
     /// Whether it can get content that no peer has.
@@ -40,8 +42,8 @@ impl PeerSpace {
 pub struct PeerSpaces {
     /// Their space.
     pub peers: BTreeMap<PeerId, PeerSpace>,
-    /// Their tags, and those of the silent holders.
-    pub tags: PeerTags,
+    /// Their tags, those of the silent holders, and the policies.
+    pub layout: Layout,
 }
 
 impl PeerSpaces {

@@ -3,7 +3,7 @@
 use crate::{PeerId, pinset::holder_sets::HolderSet};
 use std::collections::BTreeMap;
 
-/// For each peer, its values of the tags in `allocate_by`, such as its site and then its rack. A rack counts only within its site.
+/// For each peer, its values of the tags to spread over, such as its site and then its rack. A rack counts only within its site.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PeerTags(BTreeMap<PeerId, Vec<String>>);
 
@@ -22,11 +22,22 @@ pub(super) struct Crowding {
 
 impl FromIterator<(PeerId, Vec<String>)> for PeerTags {
     fn from_iter<I: IntoIterator<Item = (PeerId, Vec<String>)>>(peers: I) -> Self {
-        Self(peers.into_iter().filter(|(_, values)| !values.is_empty()).collect())
+        Self(peers.into_iter().collect())
+    }
+}
+
+impl Spread {
+    /// Returns whether it has the `least` number of values of each tag.
+    pub(super) fn reaches(&self, least: &[usize]) -> bool {
+        least.iter().enumerate().all(|(tag, least)| self.0.get(tag).unwrap_or(&0) >= least)
     }
 }
 
 impl PeerTags {
+    pub(super) fn knows_all(&self, peers: &[PeerId]) -> bool {
+        peers.iter().all(|peer| self.0.contains_key(peer))
+    }
+
     /// Returns the values of `peer`; none if they are not known.
     pub fn of(&self, peer: &PeerId) -> &[String] {
         self.0.get(peer).map_or(&[], Vec::as_slice)
@@ -64,17 +75,13 @@ impl PeerTags {
         if set.peers.len() < set.max {
             return self.raises_spread(taker, &set.peers);
         }
-        let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
-        let shared_by_giver = self.crowding(giver, &others).shared_tags;
-        shared_by_giver > 0 && self.crowding(taker, &others).shared_tags < shared_by_giver
-    }
-
-    /// Returns whether a move to one of `takers` would spread the pins of `set` better. That is not known while a copy moves, or if
-    /// the tags of a holder are not.
-    pub fn is_poorly_spread(&self, set: &HolderSet, takers: &[PeerId]) -> bool {
-        let is_known = !set.is_irregular() && set.peers.iter().all(|peer| self.0.contains_key(peer));
-        let helps = |taker| set.peers.iter().any(|giver| self.move_raises_spread(set, giver, taker));
-        is_known && takers.iter().any(helps)
+        let mut holders = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
+        // Most pins are spread well, and this shows it quickly.
+        if self.crowding(giver, &holders).shared_tags == 0 && self.of(giver).len() >= self.of(taker).len() {
+            return false;
+        }
+        holders.push(*taker);
+        self.spread(&holders) > self.spread(&set.peers)
     }
 
     /// Returns whether `taker` is at least as far from the `other` holders as `giver` is.

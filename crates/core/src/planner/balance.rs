@@ -43,7 +43,7 @@ impl Balance {
             .iter()
             .filter(|(peer, space)| stays(peer) && space.may_confirm && space.capacity > 0);
         let held = able.filter_map(|(peer, space)| Some((*peer, space.held?))).collect();
-        let deepest = spaces.tags.depth();
+        let deepest = spaces.layout.rule("").tags.depth();
         let passes_at = |depth| [true, true, false].map(|may_cross| Pass { depth, may_cross });
         let passes = (0..=deepest).rev().flat_map(passes_at).collect();
         let mut balance = Self { spaces, held, passes, givers: Vec::new(), after: None };
@@ -79,7 +79,8 @@ impl Balance {
 
     /// Lists the peers that share the first `depth` tags of `peer`.
     fn neighbours(&self, peer: &PeerId, depth: usize) -> Vec<PeerId> {
-        let tags = |peer| self.spaces.tags.of(peer).iter().take(depth);
+        let rule = self.spaces.layout.rule("");
+        let tags = |peer| rule.tags.of(peer).iter().take(depth);
         self.held.keys().filter(|other| tags(*other).eq(tags(peer))).copied().collect()
     }
 
@@ -94,10 +95,11 @@ impl Balance {
         let giver = self.givers.last().filter(|giver| !pin.named.contains(giver))?;
         let set = HolderSet::of(pin).filter(|set| !set.is_irregular() && set.peers.contains(giver))?;
         let others = Vec::from_iter(set.peers.iter().copied().filter(|peer| peer != giver));
-        let keeps_spread = |taker: &PeerId| self.spaces.tags.is_as_far(taker, giver, &others);
+        let rule = self.spaces.layout.rule(&set.policy);
+        let is_as_good = |taker: &PeerId| rule.allows(taker) && rule.tags.is_as_far(taker, giver, &others);
         let pass = self.passes.last()?;
         let neighbours = self.neighbours(giver, pass.depth);
-        let allowed = Vec::from_iter(neighbours.iter().copied().filter(keeps_spread));
+        let allowed = Vec::from_iter(neighbours.iter().copied().filter(is_as_good));
         // If the two means differ, a peer that goes beyond either may have to undo that in a later pass.
         let means = [self.mean(&neighbours), self.mean(&allowed)];
         let share = |peer| size_on(peer) as f64 / self.spaces.peers[peer].capacity as f64;

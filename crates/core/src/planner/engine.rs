@@ -2,10 +2,10 @@
 //! [`Planner::on_moving`], and [`Planner::on_page`] if a page is wanted. It submits the repairs that these return.
 
 use super::{
-    Balance, Candidacy, Mover, Obstacle, PageRequest, PinCopies, PlannerConfig, Progress, Role, Situation,
-    Source, Spreading, Swap,
+    Balance, Candidacy, Misplacement, Mover, Obstacle, PageRequest, PinCopies, PlannerConfig, Progress, Role,
+    Situation, Source, SpreadScope, Spreading, Swap,
     liveness::FailureDetector,
-    step::{Rule, Step},
+    step::{Context, Step},
     sweep::Sweep,
     work::{Move, SURVEY_LASTS, Work},
 };
@@ -71,11 +71,25 @@ impl Planner {
         role
     }
 
-    /// Takes in whether some pins that the cluster has placed are [poorly spread](crate::placement::PeerTags::is_poorly_spread).
-    pub fn observe_spread(&mut self, now: UnixMillis, is_poor: bool) {
+    /// Takes in which pins are not where they belong.
+    pub fn observe_placement(&mut self, now: UnixMillis, found: &Misplacement) {
+        let work = &mut self.work;
+        let is_poor = self.config.heals && found.poorly_spread.contains(&SpreadScope::Unrequested);
         // A pin in flight does not count, but may need a second move. It must not wait for the grace period again.
-        if is_poor || self.work.has_rested(now) {
-            self.work.spread_schedule.set_poor(now, is_poor && self.config.heals);
+        if is_poor || work.has_rested(now) {
+            work.spread_schedule.set_poor(now, is_poor);
+        }
+        work.spread_schedule.is_urgent = found.poorly_spread.contains(&SpreadScope::AgainstPolicy);
+        if !work.misplacement.has_basis(&found.layout, &found.takers) {
+            // Otherwise copies would go on moving by the tags and policies from before.
+            work.surveyed = None;
+            work.spreading = None;
+            work.balance.take_if(|_| work.misplacement.layout != found.layout);
+            work.spread_schedule.retry();
+            work.sweep_soon(now);
+        }
+        if work.misplacement != *found {
+            work.misplacement = found.clone();
         }
     }
 
@@ -99,7 +113,7 @@ impl Planner {
         work.spaces = spaces;
         work.surveyed = Some(now);
         if work.is_sweep_due(now) {
-            let sweep = work.sweep.insert(Sweep::over(sets, &work.liveness));
+            let sweep = work.sweep.insert(Sweep::over(sets, &work.liveness, &work.spaces.layout));
             for (peer, (_, some_left)) in &mut work.misfits {
                 if std::mem::take(some_left) {
                     sweep.add_misfits(*peer);
@@ -147,7 +161,7 @@ impl Planner {
         let mut repairs = Vec::new();
         for key in self.moving() {
             let (step, found) = match surveyed.remove(&key) {
-                Some(found) => (self.rule().next_step(found), Some(found)),
+                Some(found) => (self.context().next_step(found), Some(found)),
                 None => (Step::Rest, None),
             };
             let is_young = self.work.moves.get(&key).is_some_and(|moving| now.since(moving.began) < PATIENCE);
@@ -207,7 +221,7 @@ impl Planner {
         // A sweep goes on counting a pin as stuck while it is being rescued.
         (!moves.contains_key(&pin.key()) || (sweep.is_some() && self.work.rescues.contains(&pin.key())))
             && match sweep {
-                Some(sweep) => sweep.concerns(pin, liveness),
+                Some(sweep) => sweep.concerns(pin, liveness, &self.work.spaces.layout),
                 None => self.work.mover().is_some_and(|mover| mover.concerns(pin)),
             }
     }
@@ -223,6 +237,7 @@ impl Planner {
         let mut repairs = Vec::new();
         let mut reached = None;
         let handled = surveyed.iter().take_while(|found| {
+            let found = &*self.work.with_incoming_blocks(found);
             let is_handled = match self.work.sweep {
                 Some(_) => self.sweep_pin(now, found, &mut repairs),
                 None => self.move_pin(now, found, &mut repairs),
@@ -245,8 +260,8 @@ impl Planner {
         (repairs, is_whole)
     }
 
-    fn rule(&self) -> Rule<'_> {
-        Rule {
+    fn context(&self) -> Context<'_> {
+        Context {
             liveness: &self.work.liveness,
             spaces: &self.work.spaces,
             heals: self.config.heals,
@@ -268,7 +283,7 @@ impl Planner {
         let step = if self.work.rescues.contains(&key) {
             Step::Stuck(Obstacle::NoSource)
         } else {
-            self.rule().next_step(found)
+            self.context().next_step(found)
         };
         if matches!(&step, Step::Widen(targets) | Step::Wait(targets) if !self.can_afford(targets.len(), found.size))
         {

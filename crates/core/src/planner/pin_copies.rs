@@ -32,9 +32,25 @@ pub struct PinCopies {
     /// For the peers that share some of its blocks with other pins: the bytes that a new copy would add, or that giving up
     /// the copy would free.
     pub unshared: BTreeMap<PeerId, u64>,
+    /// Hashes of a few of its blocks, if it may share some with other pins. Pins that share most blocks have nearly the same ones.
+    pub sample: Vec<u64>,
 }
 
 impl PinCopies {
+    /// Describes a pin of which nothing is known yet.
+    pub fn new(pin: Pin) -> Self {
+        Self { pin, copies: BTreeMap::new(), size: 0, unshared: BTreeMap::new(), sample: Vec::new() }
+    }
+
+    /// Notes that `peer` has, or is getting, so many blocks of the sample. A few may be a coincidence, such as blocks of zeros.
+    pub fn note_shared(&mut self, peer: PeerId, blocks: usize) {
+        let sampled = self.sample.len() as u64;
+        if 2 * blocks as u64 > sampled {
+            let lacking = self.size / sampled * sampled.saturating_sub(blocks as u64);
+            self.unshared.insert(peer, self.size_on(&peer).min(lacking));
+        }
+    }
+
     /// Returns the space that a copy takes on `peer`, beside its other pins.
     pub fn size_on(&self, peer: &PeerId) -> u64 {
         self.unshared.get(peer).map_or(self.size, |bytes| self.size.min(*bytes))

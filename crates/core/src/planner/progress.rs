@@ -14,11 +14,14 @@ pub enum Obstacle {
     HolderAway,
     /// A peer that is to hold the pin fails to fetch it, or does not answer.
     HolderFails,
+    /// No peer that the pin's policy allows can take a copy.
+    NoAllowedPeer,
 }
 
 impl Obstacle {
     /// All obstacles. Peers name one to each other by its place in this list.
-    pub const ALL: [Self; 4] = [Self::NoSource, Self::NoRoom, Self::HolderAway, Self::HolderFails];
+    pub const ALL: [Self; 5] =
+        [Self::NoSource, Self::NoRoom, Self::HolderAway, Self::HolderFails, Self::NoAllowedPeer];
 
     /// Returns the cause and the remedy, for an operator.
     pub fn explanation(self) -> &'static str {
@@ -30,6 +33,9 @@ impl Obstacle {
             Self::NoRoom => {
                 "no other peer has room for a copy: add a peer, free some space, or lower the factor. `pin add \
                  --shard` spreads a large pin over several peers"
+            }
+            Self::NoAllowedPeer => {
+                "no other peer that their policy allows has room for a copy: add such a peer, or change the policy"
             }
             Self::HolderAway => "a peer that is to hold a copy is silent: bring it back, or drain it",
             Self::HolderFails => "a new holder does not get its copy: `cluster-ctl status` shows why",

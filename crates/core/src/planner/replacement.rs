@@ -23,7 +23,8 @@ impl Case<'_> {
             return None;
         }
         let can_try = |peer: &PeerId| {
-            let fetches_outside = self.rule.spaces.peers.get(peer).is_some_and(|space| space.fetches_outside);
+            let fetches_outside =
+                self.context.spaces.peers.get(peer).is_some_and(|space| space.fetches_outside);
             fetches_outside && self.liveness(peer) == Liveness::Staying
         };
         if let Some(keeper) = self.keepers.iter().find(|peer| can_try(peer)) {
@@ -40,7 +41,7 @@ impl Case<'_> {
     /// Finds holders in place of those that go or are missing. Returns `None` if the pin needs none, or has to do without.
     pub(super) fn replace_holders(&self) -> Option<Step> {
         let must_replace = self.keepers.len() < self.max && !self.going.is_empty();
-        let must_heal = self.keepers.len() < self.min && self.rule.heals;
+        let must_heal = self.keepers.len() < self.min && self.context.heals;
         if !must_replace && !must_heal {
             return None;
         }
@@ -70,7 +71,7 @@ impl Case<'_> {
         {
             return false;
         }
-        let tags = &self.rule.spaces.tags;
+        let tags = &self.rule.tags;
         let holders = [self.keepers.as_slice(), takers].concat();
         let lowers_spread = tags.spread(&holders) < tags.spread(&self.found.pin.allocations);
         self.absent_takers()
@@ -95,28 +96,30 @@ impl Case<'_> {
         }
         // A copy in flight may bring most of the blocks, and then this one fits beside it.
         let may_fit = |(peer, space): (&PeerId, &PeerSpace)| {
-            space.may_share(self.found.size) && space.takes_pins && !self.found.pin.allocations.contains(peer)
+            space.may_share(self.found.size) && space.takes_pins && self.could_take(peer)
         };
-        let may_wait = self.rule.is_moving && self.keepers.len() >= self.min && self.unfit == 0;
-        (may_wait && self.rule.spaces.peers.iter().any(may_fit)).then_some(Obstacle::NoRoom)
+        let may_wait = self.context.is_moving && self.keepers.len() >= self.min && self.unfit == 0;
+        (may_wait && self.context.spaces.peers.iter().any(may_fit)).then_some(Obstacle::NoRoom)
+    }
+
+    fn could_take(&self, peer: &PeerId) -> bool {
+        self.rule.allows(peer) && !self.found.pin.allocations.contains(peer)
     }
 
     /// Lists the peers that lack the pin and are expected back. Without healing, no peer is ever given up, so none is awaited.
     fn absent_takers(&self) -> Vec<PeerId> {
-        let away = self.rule.liveness.away(|peer| self.rule.spaces.peers.contains_key(peer));
-        away.filter(|peer| self.rule.heals && !self.found.pin.allocations.contains(peer)).copied().collect()
+        let away = self.context.liveness.away(|peer| self.context.spaces.peers.contains_key(peer));
+        away.filter(|peer| self.context.heals && self.could_take(peer)).copied().collect()
     }
 
     /// Chooses as many new holders as the maximum allows.
     fn choose_takers(&self) -> Vec<PeerId> {
         let may_confirm =
-            |peer: &PeerId| self.rule.spaces.peers.get(peer).is_some_and(|space| space.may_confirm);
+            |peer: &PeerId| self.context.spaces.peers.get(peer).is_some_and(|space| space.may_confirm);
         // A peer that gives up its copy does so only on the word of peers that may confirm.
         let must_confirm = self.going.iter().any(may_confirm);
         let has_surplus_copy = |peer: &&PeerId| {
-            !self.found.pin.allocations.contains(peer)
-                && self.liveness(peer) == Liveness::Staying
-                && may_confirm(peer)
+            self.could_take(peer) && self.liveness(peer) == Liveness::Staying && may_confirm(peer)
         };
         let mut holders = self.keepers.clone();
         // These are listed only if they have the last complete copies.
@@ -131,7 +134,7 @@ impl Case<'_> {
 
     /// Returns the best place for one more copy beside those on `staying`, among the peers that have room and that `admit` accepts.
     fn best_taker(&self, staying: &[PeerId], admit: impl Fn(&PeerId, &PeerSpace) -> bool) -> Option<PeerId> {
-        let spaces = self.rule.spaces;
+        let spaces = self.context.spaces;
         let holders = [staying, &self.going].concat();
         let size_on = |peer: &PeerId| self.found.size_on(peer);
         let candidates = spaces.least_full_first(size_on, |peer, space| {
@@ -150,7 +153,7 @@ impl Case<'_> {
             have_blocks: &self.found.have_most_blocks(),
             ..Occasion::default()
         };
-        placement::order(candidates, &spaces.tags, occasion).first().copied()
+        placement::order(candidates, &self.rule, occasion).first().copied()
     }
 }
 

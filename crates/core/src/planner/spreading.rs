@@ -7,17 +7,27 @@ use super::{Mover, PinCopies, Swap, sweep::PAUSES};
 use crate::{
     PeerId, Pin, PinKey, UnixMillis,
     pinset::holder_sets::HolderSet,
-    placement::{self, Occasion, PeerSpace, PeerSpaces},
+    placement::{self, Occasion, PeerSpace, PeerSpaces, Rule},
 };
 use std::time::Duration;
 
 /// Which pins may move.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SpreadScope {
-    /// Those whose holders no user has chosen.
-    PlacedByCluster,
-    /// All, because an operator has asked for a rebalance. A copy on a named peer stays even then.
+    /// Those that are spread less than their policy demands.
+    AgainstPolicy,
+    /// Also the others that [may move unasked](HolderSet::may_be_spread).
+    Unrequested,
+    /// All, because an operator has asked for a rebalance.
     All,
+}
+
+impl SpreadScope {
+    pub(super) fn covers(self, set: &HolderSet, rule: &Rule) -> bool {
+        self == Self::All
+            || (self == Self::Unrequested && set.may_be_spread())
+            || rule.lacks_spread(&set.peers)
+    }
 }
 
 /// One pass over the pins that could be spread better.
@@ -66,23 +76,25 @@ impl Spreading {
     }
 
     fn may_improve(&self, set: &HolderSet) -> bool {
-        (set.is_placed_by_cluster || self.scope == SpreadScope::All)
+        let rule = self.spaces.layout.rule(&set.policy);
+        self.scope.covers(set, &rule)
             && set.peers.iter().all(|peer| self.staying.contains(peer))
-            && self.spaces.tags.is_poorly_spread(set, &self.takers)
+            && rule.is_poorly_spread(set, &self.takers)
     }
 
     /// Finds the move that raises the spread most. Of holders that are alike in that, the fullest gives.
     fn best_swap(&self, found: &PinCopies, set: &HolderSet) -> Option<Swap> {
-        let may_give =
-            |peer: &PeerId, _: &PeerSpace| set.peers.contains(peer) && !found.pin.named.contains(peer);
-        let givers = self.spaces.least_full_first(|_| 0, may_give);
+        let rule = self.spaces.layout.rule(&set.policy);
+        let givers = self.spaces.least_full_first(|_| 0, |peer, _| may_give(&found.pin, &rule, peer));
         let swaps = givers.into_iter().filter_map(|giver| {
             let giver_stays = set.peers.len() < set.max;
             let mut holders =
                 Vec::from_iter(set.peers.iter().copied().filter(|peer| giver_stays || *peer != giver));
-            let taker = self.best_taker(found, set, &giver, &holders)?;
+            let taker = self.best_taker(found, &rule, &holders, |taker| {
+                rule.tags.move_raises_spread(set, &giver, taker)
+            })?;
             holders.push(taker);
-            Some((self.spaces.tags.spread(&holders), Swap { giver, taker }))
+            Some((rule.tags.spread(&holders), Swap { giver, taker }))
         });
         swaps.max_by(|(one, _), (other, _)| one.cmp(other)).map(|(_, swap)| swap)
     }
@@ -90,20 +102,20 @@ impl Spreading {
     fn best_taker(
         &self,
         found: &PinCopies,
-        set: &HolderSet,
-        giver: &PeerId,
+        rule: &Rule,
         staying: &[PeerId],
+        helps: impl Fn(&PeerId) -> bool,
     ) -> Option<PeerId> {
         let spaces = &self.spaces;
         let size_on = |peer: &PeerId| found.size_on(peer);
         let candidates = spaces.least_full_first(size_on, |peer, _| {
             self.takers.contains(peer)
-                && spaces.tags.move_raises_spread(set, giver, peer)
-                && spaces.can_take(peer, &set.peers, size_on(peer))
+                && helps(peer)
+                && spaces.can_take(peer, &found.pin.allocations, size_on(peer))
                 && !spaces.is_cut_off(peer, found.sources())
         });
         let occasion = Occasion { staying, have_blocks: &found.have_most_blocks(), ..Occasion::default() };
-        placement::order(candidates, &spaces.tags, occasion).first().copied()
+        placement::order(candidates, rule, occasion).first().copied()
     }
 
     fn change_held(&mut self, peer: &PeerId, change: impl FnOnce(u64) -> u64) {
@@ -111,6 +123,11 @@ impl Spreading {
             space.held = space.held.map(change);
         }
     }
+}
+
+/// A copy on a peer that the user has named moves only for a policy.
+fn may_give(pin: &Pin, rule: &Rule, peer: &PeerId) -> bool {
+    pin.allocations.contains(peer) && (!pin.named.contains(peer) || rule.lacks_spread(&pin.allocations))
 }
 
 impl Mover for Spreading {
@@ -126,7 +143,8 @@ impl Mover for Spreading {
     }
 
     fn concerns(&self, pin: &Pin) -> bool {
-        let has_giver = pin.allocations.iter().any(|peer| !pin.named.contains(peer));
+        let rule = self.spaces.layout.rule(pin.options.policy());
+        let has_giver = pin.allocations.iter().any(|peer| may_give(pin, &rule, peer));
         has_giver && HolderSet::of(pin).is_some_and(|set| self.may_improve(&set))
     }
 
@@ -149,6 +167,8 @@ impl Mover for Spreading {
 pub(super) struct SpreadSchedule {
     /// Since when there have been pins that could be spread better.
     poor_since: Option<UnixMillis>,
+    /// Whether some of them break their policy.
+    pub(super) is_urgent: bool,
     next_pass: UnixMillis,
     idle_passes: u32,
     /// Whether a rebalance waits for the spread.
@@ -172,13 +192,16 @@ impl SpreadSchedule {
             return Some(SpreadScope::All);
         }
         let has_lasted = self.poor_since.is_some_and(|since| now.since(since) >= grace);
-        (has_lasted && now >= self.next_pass).then_some(SpreadScope::PlacedByCluster)
+        let scope = has_lasted
+            .then_some(SpreadScope::Unrequested)
+            .or(self.is_urgent.then_some(SpreadScope::AgainstPolicy));
+        scope.filter(|_| now >= self.next_pass)
     }
 
     pub(super) fn on_pass_ended(&mut self, now: UnixMillis, pass: &Spreading) {
         self.idle_passes = if pass.has_moved { 1 } else { self.idle_passes + 1 };
         self.next_pass = now.plus(PAUSES.after(self.idle_passes));
-        // A pin that is on several lists moves once for each. Only a move that fails could repeat for ever.
+        // One pass is enough for a request. Repeating it until nothing moves would never end if a move always failed.
         self.is_requested &= pass.scope != SpreadScope::All;
     }
 }

@@ -7,7 +7,12 @@ use super::{
     CopyState, Obstacle, PinCopies,
     liveness::{Liveness, LivenessOfPeers},
 };
-use crate::{PeerId, pinset::holder_sets::HolderSet, placement::PeerSpaces};
+use crate::{
+    PeerId,
+    pinset::holder_sets::HolderSet,
+    placement::{PeerSpaces, Rule},
+};
+use std::borrow::Cow;
 
 /// A peer that has failed this often to fetch what another peer has is replaced.
 const ATTEMPTS: u32 = 5;
@@ -28,7 +33,7 @@ pub(super) enum Step {
 }
 
 /// What the rule depends on, besides the pin.
-pub(super) struct Rule<'a> {
+pub(super) struct Context<'a> {
     pub(super) liveness: &'a LivenessOfPeers,
     pub(super) spaces: &'a PeerSpaces,
     /// Whether a pin with too few allocations gets more, even if none of them is in trouble.
@@ -39,20 +44,21 @@ pub(super) struct Rule<'a> {
 
 /// One pin, with its holders divided into those that keep it and those that go.
 pub(super) struct Case<'a> {
-    pub(super) rule: &'a Rule<'a>,
+    pub(super) context: &'a Context<'a>,
     pub(super) found: &'a PinCopies,
+    pub(super) rule: Cow<'a, Rule>,
     /// The minimum replication factor.
     pub(super) min: usize,
     /// The maximum replication factor.
     pub(super) max: usize,
     pub(super) keepers: Vec<PeerId>,
-    /// The other holders: they are lost, leaving, unfit, or beyond the maximum.
+    /// The other holders: they are lost, leaving, unfit, forbidden, or beyond the maximum.
     pub(super) going: Vec<PeerId>,
-    /// How many holders are [unfit](Rule::is_unfit).
+    /// How many holders are [unfit](Context::is_unfit).
     pub(super) unfit: usize,
 }
 
-impl Rule<'_> {
+impl Context<'_> {
     pub(super) fn next_step(&self, found: &PinCopies) -> Step {
         let Some(set) = HolderSet::of(&found.pin) else { return Step::Rest };
         let case = self.divide_holders(found, &set);
@@ -65,8 +71,9 @@ impl Rule<'_> {
 
     fn divide_holders<'a>(&'a self, found: &'a PinCopies, set: &HolderSet) -> Case<'a> {
         let mut case = Case {
-            rule: self,
+            context: self,
             found,
+            rule: self.spaces.layout.rule(&set.policy),
             min: set.min,
             max: set.max,
             keepers: Vec::new(),
@@ -80,7 +87,8 @@ impl Rule<'_> {
             }
             let is_unfit = self.is_unfit(found, peer);
             case.unfit += usize::from(is_unfit);
-            if case.keepers.len() < set.max && self.liveness.of(peer).keeps_pins() && !is_unfit {
+            let may_keep = self.liveness.of(peer).keeps_pins() && !is_unfit && !case.rule.forbids(peer);
+            if may_keep && case.keepers.len() < set.max {
                 case.keepers.push(*peer);
             } else {
                 case.going.push(*peer);
@@ -104,7 +112,7 @@ impl Rule<'_> {
 
 impl Case<'_> {
     pub(super) fn liveness(&self, peer: &PeerId) -> Liveness {
-        self.rule.liveness.of(peer)
+        self.context.liveness.of(peer)
     }
 
     /// Returns whether no copy is complete, and the holders that go are known to have at most a part.
@@ -134,8 +142,8 @@ impl Case<'_> {
 
     /// Takes the pin from the holders that go, if the keepers can do without them.
     fn let_holders_go(&self) -> Step {
-        if self.keepers.len() < self.min && (self.rule.heals || !self.going.is_empty()) {
-            return Step::Stuck(Obstacle::NoRoom);
+        if self.keepers.len() < self.min && (self.context.heals || !self.going.is_empty()) {
+            return Step::Stuck(self.lack_of_takers());
         }
         if self.going.is_empty() {
             return Step::Rest;
@@ -144,13 +152,25 @@ impl Case<'_> {
             return Step::Stuck(Obstacle::HolderAway);
         }
         // A holder that nobody replaces stays: it may yet return, or find room.
-        let may_stay =
-            self.going.iter().filter(|peer| !matches!(self.liveness(peer), Liveness::Leaving { .. }));
+        let may_stay = self.going.iter().filter(|peer| {
+            !matches!(self.liveness(peer), Liveness::Leaving { .. }) && !self.rule.forbids(peer)
+        });
         let unreplaced = Vec::from_iter(may_stay.take(self.max - self.keepers.len()).copied());
         if unreplaced.len() == self.going.len() {
             return Step::Rest;
         }
         Step::Narrow([self.keepers.as_slice(), &unreplaced].concat())
+    }
+
+    /// Says why no peer can take a copy that the pin needs.
+    fn lack_of_takers(&self) -> Obstacle {
+        let is_ruled_out = |peer| !self.rule.allows(peer) && !self.found.pin.allocations.contains(peer);
+        let has_forbidden_holder = self.going.iter().any(|peer| self.rule.forbids(peer));
+        if has_forbidden_holder || self.context.spaces.peers.keys().any(is_ruled_out) {
+            Obstacle::NoAllowedPeer
+        } else {
+            Obstacle::NoRoom
+        }
     }
 
     /// Returns whether the running keepers are too few, or a holder that is to go stands in for a silent one.

@@ -2,7 +2,7 @@
 //! list such pins.
 
 use super::{Obstacle, Stuck, liveness::LivenessOfPeers};
-use crate::{Backoff, PeerId, Pin, PinKey, pinset::holder_sets::HolderSet};
+use crate::{Backoff, PeerId, Pin, PinKey, pinset::holder_sets::HolderSet, placement::Layout};
 use std::{
     collections::{BTreeSet, VecDeque},
     time::Duration,
@@ -37,8 +37,9 @@ pub struct PageRequest {
 type Leg = (usize, Source);
 
 /// Returns the leg that deals with the pins of `set`; `None` if they need nothing.
-fn leg_of(set: &HolderSet, liveness: &LivenessOfPeers) -> Option<Leg> {
-    let going = set.peers.iter().find(|peer| !liveness.of(peer).keeps_pins());
+fn leg_of(set: &HolderSet, liveness: &LivenessOfPeers, layout: &Layout) -> Option<Leg> {
+    let rule = layout.rule(&set.policy);
+    let going = set.peers.iter().find(|peer| !liveness.of(peer).keeps_pins() || rule.forbids(peer));
     let source =
         going.map(|peer| Source::Allocated(*peer)).or(set.is_irregular().then_some(Source::Irregular))?;
     Some((set.peers.iter().filter(|peer| liveness.of(peer).is_up()).count(), source))
@@ -54,8 +55,8 @@ pub(super) struct Sweep {
 }
 
 impl Sweep {
-    pub(super) fn over(sets: &[(HolderSet, u64)], liveness: &LivenessOfPeers) -> Self {
-        let legs = BTreeSet::from_iter(sets.iter().filter_map(|(set, _)| leg_of(set, liveness)));
+    pub(super) fn over(sets: &[(HolderSet, u64)], liveness: &LivenessOfPeers, layout: &Layout) -> Self {
+        let legs = BTreeSet::from_iter(sets.iter().filter_map(|(set, _)| leg_of(set, liveness, layout)));
         Self { legs: legs.into_iter().map(|leg| (leg, None)).collect(), stuck: Vec::new(), has_acted: false }
     }
 
@@ -73,9 +74,9 @@ impl Sweep {
     }
 
     /// Returns whether `pin`, which is from the present list, belongs to the present leg.
-    pub(super) fn concerns(&self, pin: &Pin, liveness: &LivenessOfPeers) -> bool {
+    pub(super) fn concerns(&self, pin: &Pin, liveness: &LivenessOfPeers, layout: &Layout) -> bool {
         self.legs.front().is_some_and(|(leg, _)| {
-            let needed = HolderSet::of(pin).map(|set| leg_of(&set, liveness));
+            let needed = HolderSet::of(pin).map(|set| leg_of(&set, liveness, layout));
             needed == Some(Some(*leg)) || (needed == Some(None) && matches!(leg.1, Source::Misfits(_)))
         })
     }

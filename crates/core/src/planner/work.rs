@@ -1,19 +1,23 @@
 //! What the peer that plans is doing, and when it looks at which pins.
 
 use super::{
-    Balance, Mover, PinCopies, PlannerConfig, Progress, Situation, Source, SpreadScope, Spreading,
+    Balance, Misplacement, Mover, PinCopies, PlannerConfig, Progress, Situation, Source, SpreadScope,
+    Spreading,
     liveness::LivenessOfPeers,
     spreading::SpreadSchedule,
     sweep::{PAUSES, Sweep},
 };
 use crate::{PeerId, PinKey, UnixMillis, placement::PeerSpaces};
 use std::{
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
 /// How long a survey is used while there is work.
 pub(super) const SURVEY_LASTS: Duration = Duration::from_secs(5);
+
+const MAX_INCOMING: usize = 100_000;
 
 /// The copies of one pin that are in flight.
 #[derive(Debug)]
@@ -37,10 +41,13 @@ pub(super) struct Work {
     pub(super) sweep: Option<Sweep>,
     pub(super) sweep_due: UnixMillis,
     pub(super) idle_sweeps: u32,
+    pub(super) misplacement: Misplacement,
     pub(super) spread_schedule: SpreadSchedule,
     pub(super) spreading: Option<Spreading>,
     pub(super) balance: Option<Balance>,
     pub(super) moves: BTreeMap<PinKey, Move>,
+    /// For the sampled blocks of the pins in flight, the peers that are getting them.
+    incoming: BTreeMap<u64, BTreeSet<PeerId>>,
     /// The moves that look for their content outside the cluster.
     pub(super) rescues: BTreeSet<PinKey>,
     /// How many more than the first ones may run. Each success adds one, and each failure halves it.
@@ -77,6 +84,7 @@ impl Work {
                 sources.extend(some_left.then_some(Source::Misfits(*peer)));
             }
         }
+        sources.extend(self.misplacement.forbidden_holders.iter().copied().map(Source::Allocated));
         // Pins in flight are irregular too.
         sources.extend((situation.irregular > 0 && self.moves.is_empty()).then_some(Source::Irregular));
         let is_own_doing = |source: &Source| *source == Source::Irregular && self.mover().is_some();
@@ -173,7 +181,23 @@ impl Work {
         }
     }
 
+    /// Adds what the moves in flight bring of the blocks of `found`, so that versions which share them move together.
+    pub(super) fn with_incoming_blocks<'a>(&self, found: &'a PinCopies) -> Cow<'a, PinCopies> {
+        let mut blocks_by_peer = BTreeMap::<PeerId, usize>::new();
+        for peer in found.sample.iter().filter_map(|block| self.incoming.get(block)).flatten() {
+            *blocks_by_peer.entry(*peer).or_default() += 1;
+        }
+        let mut found = Cow::Borrowed(found);
+        blocks_by_peer.into_iter().for_each(|(peer, blocks)| found.to_mut().note_shared(peer, blocks));
+        found
+    }
+
     pub(super) fn begin_move(&mut self, now: UnixMillis, found: &PinCopies, targets: Vec<PeerId>) {
+        // The peers themselves report the blocks of earlier moves.
+        if self.moves.is_empty() || self.incoming.len() > MAX_INCOMING {
+            self.incoming.clear();
+        }
+        found.sample.iter().for_each(|block| self.incoming.entry(*block).or_default().extend(&targets));
         targets.iter().for_each(|target| self.spaces.reserve(target, found.size_on(target)));
         let size = targets.iter().map(|target| found.size_on(target)).max().unwrap_or(found.size);
         self.progress.copies += targets.len() as u64;

@@ -99,6 +99,7 @@ ports! {
         membership: MembershipApi,
         names: NameApi,
         own_claims: ClaimApi,
+        placement: PlacementApi,
         repairs: RepairApi,
         restores: RestoreApi,
         secrets: SecretApi,

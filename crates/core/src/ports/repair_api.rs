@@ -1,7 +1,12 @@
 //! API operations on the copies of content: their health, drains, and rebalancing (reference/copies.md).
 
 use super::cluster_api::Answer;
-use crate::{Cid, PeerId, PinKey, pinset::search::FoundPins, planner::Census};
+use crate::{
+    Cid, PeerId, PinKey,
+    pinset::search::FoundPins,
+    planner::Census,
+    policy::{Selector, Tags},
+};
 use std::time::Duration;
 
 /// Something that keeps pins from having their copies.
@@ -29,6 +34,8 @@ pub struct PeerContent {
     pub peer: PeerId,
     /// Its display name; empty if it has not been heard.
     pub peername: String,
+    /// Its tags, as last heard.
+    pub tags: Tags,
     /// Whether it and its IPFS daemon answer.
     pub is_up: bool,
     /// Whether this peer can call it.
@@ -47,11 +54,50 @@ pub struct PeerContent {
     pub unclaimed_bytes: u64,
 }
 
+/// Some peers whose loss is supposed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Supposed {
+    /// One peer.
+    Peer(PeerId),
+    /// All that have a value of a tag.
+    Tagged(Selector),
+}
+
+/// What it would cost if some peers were destroyed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Loss {
+    /// The peers.
+    pub peers: Vec<PeerId>,
+    /// The pins that would lose their last copy, without the next ones.
+    pub pins: u64,
+    /// Those that would too, but ask for one copy or for one site.
+    pub single_site_pins: u64,
+    /// About the bytes that only these peers have; `None` if that is not known.
+    pub bytes: Option<u64>,
+}
+
+/// The pins that are not where they belong.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Misplaced {
+    /// Those that break their policy, or could be spread better.
+    pub all: u64,
+    /// Those that break their policy.
+    pub against_policy: u64,
+    /// Those that only a rebalance moves, because a user may have chosen their holders.
+    pub awaiting_rebalance: u64,
+}
+
 /// The answer to "is my content safe?".
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ContentHealth {
     /// The pins, by their living copies.
     pub census: Census,
+    /// The pins that are not where they belong.
+    pub misplaced: Misplaced,
+    /// What the loss of each site would cost; empty unless there are several.
+    pub sites: Vec<(String, Loss)>,
+    /// What the loss would cost that was asked about.
+    pub without: Option<Loss>,
     /// The pins that reach their minimum only with the copies of untrusted peers or followers.
     pub on_untrusted: u64,
     /// Why the census may be incomplete or out of date.
@@ -76,6 +122,14 @@ pub struct ContentHealth {
     pub peers: Vec<PeerContent>,
 }
 
+impl ContentHealth {
+    /// Returns whether any one site can be lost, apart from the pins that ask for one; `None` if that has no answer.
+    pub fn survives_site_loss(&self) -> Option<bool> {
+        let is_known = self.doubt.is_none() && self.silent_state.is_none() && self.census.no_copy() == 0;
+        (is_known && !self.sites.is_empty()).then(|| self.sites.iter().all(|(_, loss)| loss.pins == 0))
+    }
+}
+
 /// A count of [`ContentHealth`], whose pins can be listed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Figure {
@@ -91,6 +145,10 @@ pub enum Figure {
     NoCopy,
     /// The pins whose content the cluster has never had.
     NeverArrived,
+    /// Pins that break their policy, or could be spread better.
+    Misplaced,
+    /// Those of them that break their policy.
+    AgainstPolicy,
     /// Pins that wait for the planner. It only counts those that it cannot help, and they are among these.
     Stuck,
 }
@@ -150,8 +208,9 @@ pub enum Order {
 
 /// Reports on the copies of content, and directs the planner.
 pub trait RepairApi: Send + Sync + 'static {
-    /// Counts the living copies. The cost follows the peers and the incomplete copies, not the pinset.
-    fn content_health(&self) -> Answer<'_, ContentHealth>;
+    /// Counts the living copies. The cost follows the peers and the incomplete copies, not the pinset. Unless `without`
+    /// is empty, also says what the loss of those peers would cost.
+    fn content_health(&self, without: Vec<Supposed>) -> Answer<'_, ContentHealth>;
 
     /// Lists up to `limit` of the pins that a figure counts, in key order. A page may be empty although another follows.
     fn counted_pins(&self, figure: Figure, after: Option<PinKey>, limit: usize) -> Answer<'_, FoundPins>;

@@ -98,8 +98,7 @@ fn backlog_of(staged: &Staged, record: &Record) -> Result<Option<Backlog>, Store
     let wanted = Wanted::of(record, &on_root);
     // The manifest gets new factors last, so it stands for all shards.
     let on_manifest = staged_claims(staged, &PinKey::from_cid(&layout.manifest), Some(&owner))?;
-    let has_factors =
-        on_manifest.iter().any(|it| it.is_live() && it.pin.options.replication == wanted.factors);
+    let has_factors = on_manifest.iter().any(|it| it.is_live() && wanted.is_met_by(it));
     let has_all_parts = claimed == layout.parts + u64::from(wanted.has_whole_form);
     let has_released_form = on_root.iter().any(|claim| claim.owner == owner && claim.was_released());
     let replaces_another = live.iter().any(|other| record.is_later_than(other));

@@ -30,10 +30,16 @@ pub fn label(record: &Record) -> BTreeMap<String, String> {
     let mut options = record.options.clone();
     if record.last_wish().encode().len() > MAX_LABELLED {
         (options.name, options.metadata, options.origins) = Default::default();
+        options.set_policy(record.options.policy());
     }
     let labelled = record.revived(record.id, options, claims::nobody(), record.created);
     let labelled = Record { is_derived: record.is_derived, ..labelled };
     [(RECORD.to_owned(), BASE64.encode(&labelled.encode()))].into()
+}
+
+/// Returns whether the `claim` on the manifest of `record` has its current [`label`].
+pub fn is_labelled(claim: &Claim, record: &Record) -> bool {
+    claim.pin.options.metadata.get(RECORD) == label(record).get(RECORD)
 }
 
 /// Adds the record to the `line` of a manifest, which has these `claims`.

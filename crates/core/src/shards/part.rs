@@ -54,8 +54,9 @@ impl Part {
     /// Makes the claim of `record`, which prefers these `holders`. The expiry stays on the record, so that one write extends it.
     pub fn claim(&self, record: &Record, holders: Vec<PeerId>) -> Claim {
         let PinOptions { replication, origins, .. } = record.options.clone();
-        let options =
+        let mut options =
             PinOptions { replication, origins, name: self.kind.name().to_owned(), ..Default::default() };
+        options.set_policy(record.options.policy());
         let pin = Pin {
             options,
             allocations: holders,
@@ -70,7 +71,9 @@ impl Record {
     /// Makes the claim that takes the place of the operator's `whole` pin. It has no expiry, so only that of the record counts.
     pub fn claim_on_whole_form(&self, whole: &Pin) -> Claim {
         let PinOptions { replication, origins, .. } = whole.options.clone();
-        let options = PinOptions { replication, origins, name: WHOLE_FORM.to_owned(), ..Default::default() };
+        let mut options =
+            PinOptions { replication, origins, name: WHOLE_FORM.to_owned(), ..Default::default() };
+        options.set_policy(whole.options.policy());
         let pin = Pin {
             options,
             allocations: whole.allocations.clone(),

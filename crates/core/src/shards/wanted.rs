@@ -1,13 +1,15 @@
 //! Decides what a record must keep, from its intent and the other claims on its root.
 
 use super::Record;
-use crate::{ReplicationFactors, claims::Claim};
+use crate::{PinOptions, ReplicationFactors, claims::Claim};
 
 /// What the claims on a root mean for one of its records.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
     /// The factors of the shards: the highest of all who rely on them.
     pub factors: ReplicationFactors,
+    /// Their policies: those of all who rely on them.
+    pub policy: String,
     /// The versions of names that are whole, and rely on the shards once those have their copies.
     pub versions_to_convert: Vec<Claim>,
     /// Whether the record claims the whole form until then.
@@ -38,13 +40,31 @@ impl Wanted {
         let of_operator = (!record.is_derived).then_some(own_factors);
         let asked = dependents().chain(whole_versions()).map(asked_by).chain(of_operator);
         let factors = asked.reduce(ReplicationFactors::at_least).unwrap_or(own_factors);
+        let mut placed = PinOptions { replication: factors, ..PinOptions::default() };
+        let own = (!record.is_derived || dependents().next().is_none()).then_some(&record.options);
+        for options in dependents().chain(whole_versions()).map(|claim| &claim.pin.options).chain(own) {
+            placed.add_policies_of(options);
+        }
         let has_enough_copies =
             |version: &&Claim| factors.at_least(version.pin.options.replication) == factors;
         Self {
             factors,
+            policy: placed.policy().to_owned(),
             versions_to_convert: whole_versions().filter(has_enough_copies).cloned().collect(),
             has_whole_form: live().any(|claim| claim.owner == record.owner()),
             has_dependents: dependents().next().is_some(),
         }
+    }
+
+    /// Returns whether the `claim` on a shard asks for what is wanted.
+    pub fn is_met_by(&self, claim: &Claim) -> bool {
+        claim.pin.options.replication == self.factors && claim.pin.options.policy() == self.policy
+    }
+
+    /// Returns `record` with the factors and the policies that its shards are to have. It is not to be stored.
+    pub fn placing(&self, record: &Record) -> Record {
+        let mut placing = record.with_factors(self.factors);
+        placing.options.set_policy(&self.policy);
+        placing
     }
 }

@@ -90,6 +90,12 @@ tables! {
     UsesShards "uses-shards": () => (), Open, Kept, later_wins, V0_6;
     /// The sharded roots and the unfinished uploads of such, by a random ID.
     ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, V0_6;
+    /// The tags that each peer had when it was last heard. A cluster without tags has none.
+    KnownTags "tags/": PeerId => crate::policy::Tags, Open, Kept, later_wins, V0_7;
+    /// The policies, by name.
+    PolicyRows "policy/": String => crate::policy::Policy, Open, Kept, later_wins, V0_7;
+    /// The name of the policy of new pins that name none.
+    DefaultPolicy "default-policy": () => String, Open, Kept, later_wins, V0_7;
 }
 
 /// The version with the greater time and author wins.

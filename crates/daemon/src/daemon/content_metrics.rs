@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 type Read = fn(&ContentHealth) -> u64;
 
-const GAUGES: [(&str, &str, Read); 14] = [
+const GAUGES: [(&str, &str, Read); 18] = [
     ("pins_at_factor", "Pins with all the living copies that they should have", |health| {
         health.census.at_factor
     }),
@@ -27,6 +27,16 @@ const GAUGES: [(&str, &str, Read); 14] = [
     ("pins_never_arrived", "Pins of tenants whose content the cluster has never had", |health| {
         health.census.never_arrived
     }),
+    ("pins_misplaced", "Pins that break their policy, or could be spread better", |health| {
+        health.misplaced.all
+    }),
+    ("pins_against_policy", "Pins that break their policy", |health| health.misplaced.against_policy),
+    ("sites", "Number of sites; 0 unless there are several", |health| health.sites.len() as u64),
+    (
+        "pins_lost_with_a_site",
+        "The most pins that the loss of one site would take, without those that ask for one copy or site",
+        |health| health.sites.iter().map(|(_, loss)| loss.pins).max().unwrap_or(0),
+    ),
     ("pins_stuck", "Pins that the planner cannot help", |health| health.stuck),
     ("peers_silent", "Peers that should hold pins and do not answer", |health| {
         health.peers.iter().filter(|peer| !peer.is_up && peer.pins > 0).count() as u64

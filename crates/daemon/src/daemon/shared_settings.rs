@@ -17,7 +17,7 @@ pub(super) fn follow(
     let own_grace_period = config.cluster.repin_grace_period;
     async move {
         loop {
-            let current = *settings.borrow_and_update();
+            let current = settings.borrow_and_update().clone();
             let base = base.clone();
             node.iter().for_each(|node| {
                 node.set_disk_grace_period(current.grace_period.unwrap_or(own_grace_period))

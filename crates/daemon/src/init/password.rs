@@ -16,7 +16,12 @@ pub(super) fn set_alone(
     environment: &Environment,
 ) -> Result<bool, InitError> {
     let base = &options.base;
-    if options.join.is_some() || options.custom_secret || options.random_ports || !options.peers.is_empty() {
+    if options.join.is_some()
+        || options.site.is_some()
+        || options.custom_secret
+        || options.random_ports
+        || !options.peers.is_empty()
+    {
         return Ok(false);
     }
     let change = match PasswordChange::prepare(base, users, environment) {

@@ -16,7 +16,7 @@ use cluster_consensus::{
 use cluster_coordination::{
     BlockRelease, DiskInformer, Expiry, Informers, InformersConfig, InformersDeps, InformersWorker,
     IpfsWatch, LostPinDetector, MetricsBoard, NameDeps, OperatorConfig, Peer, PeerConfig, PeerDeps,
-    PeerStates, PlaceOn, Scrubber, SyncConfig, TrackerDeps, TrackerWorker,
+    PeerStates, PlaceOn, Scrubber, SyncConfig, TagsInformer, TrackerDeps, TrackerWorker,
 };
 use cluster_core::pinset::Sharing;
 use cluster_core::{
@@ -272,6 +272,9 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         config.storage_limit = machine.is_follower.then_some(FOLLOWER_LIMIT);
     }
     config.sync.batches = world.setup.batches;
+    if world.setup.has_sites {
+        config.allocate_by.insert(0, "tag:group".to_owned());
+    }
     let ping = config.ping_interval;
     let peer = Peer::new(config, parts);
     start(&peer)?;
@@ -309,7 +312,7 @@ pub(super) async fn run(world: &Arc<World>, machine: &Arc<Machine>, host: Host) 
         peername: machine.to_string(),
         ping_interval: ping,
         disk,
-        tags: None,
+        tags: world.setup.has_sites.then(|| TagsInformer { metric_ttl: 3 * ping, tags: machine.tags() }),
         pinqueue: None,
     };
     let parts = InformersDeps {

@@ -3,7 +3,7 @@
 use super::{
     claiming, deletion, drills, faults, hosting, meetings,
     model::{Machine, Setup, Tally, World},
-    publishing,
+    placing, publishing,
     recovery::{self, Later},
     retiring, sharding, trusting, using, verdict,
 };
@@ -113,6 +113,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
     if world.setup.is_hosting {
         return Box::pin(hosting::run(world)).await;
     }
+    if world.setup.has_sites {
+        placing::begin(world).await;
+    }
     for _ in 0..FIRST_PINS {
         using::add(world.clone()).await;
     }
@@ -152,6 +155,9 @@ async fn run(world: &Arc<World>) -> Result<()> {
         if world.setup.has_shards && world.chance(50) {
             Box::pin(sharding::act(world)).await;
         }
+        if world.setup.has_sites && world.chance(15) {
+            placing::change_policy(world).await;
+        }
         world.pause(0..if world.chance(88) { 600 } else { 9_000 }).await;
     }
     come_to_rest(world).await
@@ -163,5 +169,9 @@ async fn come_to_rest(world: &Arc<World>) -> Result<()> {
         sleep(Duration::from_secs(1)).await;
     }
     world.say("all faults have ended");
-    retiring::eventually(world, || verdict::judge(world)).await
+    retiring::eventually(world, || verdict::judge(world)).await?;
+    if world.setup.has_sites {
+        Box::pin(placing::conclude(world)).await?;
+    }
+    Ok(())
 }

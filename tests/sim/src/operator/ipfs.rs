@@ -319,7 +319,8 @@ impl IpfsConnector for Daemon {
     }
 
     fn repo_stat(&self) -> Reply<'_, RepoStat> {
-        let capacity = if self.world.setup.has_shards { 1 << 25 } else { 1 << 20 };
+        let usual = if self.world.setup.has_shards { 1 << 25 } else { 1 << 20 };
+        let capacity = if self.world.setup.has_sites { self.machine.capacity(usual) } else { usual };
         self.with(move |content| RepoStat {
             repo_size: 100 * content.blocks.len() as u64,
             storage_max: if content.failed_disk.is_some() { capacity / 2 } else { capacity },

@@ -68,6 +68,8 @@ pub(super) struct Setup {
     pub(super) has_tenants: bool,
     pub(super) has_names: bool,
     pub(super) has_shards: bool,
+    /// Whether machines differ in tags and capacity, and pins have policies.
+    pub(super) has_sites: bool,
     /// Whether embedded nodes have two disks, of which one may fail.
     pub(super) has_disks: bool,
     /// Whether single links lose their packets, in one direction or both.

@@ -3,7 +3,7 @@
 //! A change is *settled* once all members have had the same state for a while. Only a settled change must survive the loss
 //! of a store, and only a settled pin is sure to go when it is unpinned: of two concurrent changes, the pin wins.
 
-use cluster_core::{Cid, PeerId, UnixMillis, claims::Owner, tables::Version};
+use cluster_core::{Cid, PeerId, UnixMillis, claims::Owner, policy::Policy, tables::Version};
 use cluster_unixfs::LongCid;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -63,6 +63,10 @@ pub(super) struct Promises {
     pub(super) pins: BTreeMap<Cid, PinPromise>,
     /// The sharded roots, each with its shards. These are among `pins`.
     pub(super) roots: BTreeMap<Cid, Vec<Cid>>,
+    /// The policies that no act changes.
+    pub(super) policies: BTreeMap<String, Policy>,
+    /// The uploads that have had one of these ever since.
+    pub(super) uploads_with_policy: BTreeMap<Cid, Policy>,
     /// A token's name is its place.
     pub(super) tokens: Vec<TokenPromise>,
     /// Whether each tenant must have a live claim on a CID in the end, and when that was last changed.

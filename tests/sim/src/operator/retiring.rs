@@ -27,7 +27,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const REST_LIMIT: Duration = Duration::from_mins(5);
 
 pub(super) async fn invite(world: Arc<World>) -> Option<()> {
-    let inviter = world.writer().filter(|_| world.members().len() < 5)?;
+    let inviter =
+        world.writer().filter(|_| world.members().len() < if world.setup.has_sites { 7 } else { 5 })?;
     let is_follower = world.setup.lists_trust && world.chance(20);
     let key = Keypair::ed25519_from_bytes(world.bytes::<32>()).ok()?;
     let id = key.public().to_peer_id();

@@ -2,6 +2,7 @@
 
 use super::{
     model::{Machine, World},
+    placing,
     promises::{Blocks, Due, PinPromise, TokenPromise},
 };
 use bytes::Bytes;
@@ -119,9 +120,10 @@ pub(super) async fn send(world: &World, machine: &Machine, request: AddRequest, 
 pub(super) async fn send_parts(
     world: &World,
     machine: &Machine,
-    request: AddRequest,
+    mut request: AddRequest,
     parts: BoxStream<'static, Bytes>,
 ) -> Option<Cid> {
+    let policy = placing::give_policy(world, &mut request);
     let replication = request.pin.replication;
     let file = AddPiece::File { path: b"file".to_vec(), attributes: Default::default() };
     let pieces = stream::iter([file]).chain(parts.map(AddPiece::Bytes)).map(Ok).boxed();
@@ -131,7 +133,9 @@ pub(super) async fn send_parts(
         machine.command(add).await?.inspect_err(|error| world.say(format_args!("  {error}"))).ok()?;
     let AddReport::Added(added) = reports.last()? else { return None };
     world.note("adds", format_args!("{} through {machine}, {replication:?}", added.cid));
-    added.cid.parse().ok()
+    let cid = added.cid.parse().ok()?;
+    world.promises.lock().uploads_with_policy.extend(policy.map(|policy| (cid, policy)));
+    Some(cid)
 }
 
 /// Pins `cid` with the options that `edit` makes of those that `machine` knows. `then` notes what is due if that works.

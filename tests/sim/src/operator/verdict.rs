@@ -6,6 +6,7 @@ use super::{
     model::{Machine, Stage, World},
     name_verdict,
     network::rewire,
+    placing,
     promises::{Blocks, Due, PinPromise, is_among},
     sharding,
     using::stored_pin,
@@ -101,7 +102,7 @@ pub(super) async fn until_agreed(world: &World, seconds: u64) -> bool {
     false
 }
 
-fn is_whole_on(machine: &Machine, cid: &Cid, pin: &PinPromise) -> bool {
+pub(super) fn is_whole_on(machine: &Machine, cid: &Cid, pin: &PinPromise) -> bool {
     let content = machine.content.lock();
     content.pins.contains(cid) && pin.dag.iter().all(|block| content.intact(block).is_some())
 }
@@ -120,6 +121,7 @@ pub(super) async fn watch(world: Arc<World>) {
             && let Err(error) = name_verdict::look(&world)
                 .and_then(|()| check_blocks(&world))
                 .and_then(|()| claim_verdict::look(&world))
+                .and_then(|()| placing::look(&world))
         {
             return world.fail(format!("{error:#}"));
         }
@@ -187,7 +189,8 @@ pub(super) async fn ask_health_of(world: &World, machine: &Machine) -> Option<()
         Vec::from_iter(promises.pins.iter().filter(|(_, pin)| is_due(pin)).map(|(cid, _)| *cid))
     };
     let published = world.promises.lock().published.clone();
-    let health = machine.command(async |peer| peer.repairs()?.content_health().await).await?.ok()?;
+    let health =
+        machine.command(async |peer| peer.repairs()?.content_health(Vec::new()).await).await?.ok()?;
     // Publications go on meanwhile, and let older versions go.
     name_verdict::look(world).unwrap_or_else(|error| world.fail(format!("{error:#}")));
     let replaced = &published - &world.promises.lock().published;
@@ -259,13 +262,17 @@ pub(super) async fn judge(world: &World) -> Result<()> {
     name_verdict::judge(world)?;
     sharding::judge(world)?;
     let judge = world.writer().context("no writer runs")?;
-    let health =
-        judge.command(async |peer| peer.repairs()?.content_health().await).await.context("no answer")??;
+    let health = judge
+        .command(async |peer| peer.repairs()?.content_health(Vec::new()).await)
+        .await
+        .context("no answer")??;
     // An add without an answer may have left a pin of which nothing was promised.
     let unpromised =
         pins_of(&judge)?.iter().filter(|pin| !world.promises.lock().pins.contains_key(&pin.cid)).count()
             as u64;
-    let has_healed = health.doubt.is_none() && health.census.below_minimum <= incomplete + unpromised;
+    let lacking_peers = placing::count_pins_that_lack_peers(world, &judge)?;
+    let has_healed =
+        health.doubt.is_none() && health.census.below_minimum <= incomplete + unpromised + lacking_peers;
     if !has_healed {
         trace_copies(world, &judge)?;
     }

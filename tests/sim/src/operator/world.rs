@@ -29,6 +29,7 @@ impl World {
             is_hosting,
             is_crowd: false,
             has_secrets: false,
+            has_sites: false,
             is_raft,
             batches,
             lists_trust: lists_trust && !is_hosting,

@@ -9,10 +9,11 @@ use cluster_core::{
     Pin, PinKey,
     peer_state::{PeerState, Ping},
     pinset::holder_sets::HolderSet,
-    placement::{PeerSpace, PeerSpaces, PeerTags},
-    planner::{CopyState, PageRequest, PinCopies, Repair, Role, Seen, Situation, Source},
+    placement::{Layout, PeerSpace, PeerSpaces},
+    planner::{CopyState, Misplacement, PageRequest, PinCopies, Repair, Role, Seen, Situation, Source},
+    policy::SITE,
 };
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 fn number_of(key: &PinKey) -> usize {
     key.as_bytes().last_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes) as usize)
@@ -25,8 +26,8 @@ impl World {
         if self.peers[me].planner.observe(now, &situation) != Role::Plans {
             return Ok(());
         }
-        let is_poorly_spread = self.is_any_poorly_spread(me);
-        self.peers[me].planner.observe_spread(now, is_poorly_spread);
+        let misplacement = self.misplacement(me);
+        self.peers[me].planner.observe_placement(now, &misplacement);
         if self.peers[me].planner.wants_survey(now) {
             let sets =
                 BTreeSet::from_iter((0..self.pins.len()).filter_map(|pin| HolderSet::of(&self.pin(me, pin))));
@@ -62,19 +63,18 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn is_any_poorly_spread(&self, me: usize) -> bool {
-        let tags = self.tags();
-        if !tags.differ() {
-            return false;
+    pub(super) fn misplacement(&self, me: usize) -> Misplacement {
+        if self.peers.iter().all(|peer| peer.region.is_none()) {
+            return Misplacement::default();
         }
         let takes_pins = |other: &usize| self.hears(me, *other) && self.peers[*other].takes_pins();
         let takers = Vec::from_iter((0..self.peers.len()).filter(takes_pins).map(|peer| self.ids[peer]));
         // The sets are slow to make, so this leaves out the pins that are in as many regions as they may have holders.
         let may_be_poor =
             |pin: &usize| self.regions(&self.peers[me].pinset[*pin].holders) < self.pins[*pin].factors.1;
-        let mut sets =
+        let sets =
             (0..self.pins.len()).filter(may_be_poor).filter_map(|pin| HolderSet::of(&self.pin(me, pin)));
-        sets.any(|set| set.is_placed_by_cluster && tags.is_poorly_spread(&set, &takers))
+        Misplacement::of(&BTreeSet::from_iter(sets), self.layout(), takers)
     }
 
     /// Counts the regions of `holders`.
@@ -146,16 +146,19 @@ impl World {
                     is_measuring: false,
                     takes_pins: peer.takes_pins(),
                     may_confirm: true,
+                    shares_blocks: false,
                 };
                 (self.ids[other], space)
             },
         );
-        PeerSpaces { peers: spaces.collect(), tags: self.tags() }
+        PeerSpaces { peers: spaces.collect(), layout: self.layout() }
     }
 
-    fn tags(&self) -> PeerTags {
-        let regions = self.peers.iter().map(|peer| peer.region.iter().map(u64::to_string).collect());
-        self.ids.iter().copied().zip(regions).collect()
+    fn layout(&self) -> Layout {
+        let tags = self.peers.iter().map(|peer| {
+            Arc::new(peer.region.iter().map(|region| (SITE.to_owned(), region.to_string())).collect())
+        });
+        Layout::new(self.ids.iter().copied().zip(tags).collect(), [SITE.to_owned()].into(), Arc::default())
     }
 
     fn pin(&self, me: usize, pin: usize) -> Pin {
@@ -169,7 +172,7 @@ impl World {
         let copies = asked
             .filter_map(|holder| Some((self.ids[*holder], self.peers[*holder].state_of(number)?)))
             .collect();
-        PinCopies { pin, copies, size: self.pins[number].size, unshared: Default::default() }
+        PinCopies { copies, size: self.pins[number].size, ..PinCopies::new(pin) }
     }
 
     fn page(&self, me: usize, request: &PageRequest) -> (Vec<usize>, Option<PinKey>) {

@@ -289,7 +289,7 @@ impl World {
         let is_lost = |pin| self.peers.iter().all(|peer| !peer.copies.contains(&pin));
         ensure!(
             self.reads == reads
-                || self.is_any_poorly_spread(self.running()[0])
+                || !self.misplacement(self.running()[0]).is_empty()
                 || (0..self.pins.len()).any(is_lost),
             "the planner works although all pins are whole"
         );

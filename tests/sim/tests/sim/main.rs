@@ -58,6 +58,11 @@ fn no_block_leaves_a_disk_without_a_decision() {
 }
 
 #[test]
+fn copies_keep_to_their_policies_and_sites() {
+    operator::PLACEMENT.check(1);
+}
+
+#[test]
 fn outsiders_with_the_secret_change_nothing() {
     operator::TRUST.check_replay(&[1]);
 }

@@ -210,8 +210,11 @@ impl Decommission {
         }
         let mut fresh = self.roster.eligible(&pin.named);
         fresh.retain(|peer| staying.contains(peer) && !pin.allocations.contains(peer));
-        let fresh =
-            self.roster.order(fresh, Occasion { staying: &others, named: &pin.named, ..Occasion::default() });
+        let fresh = self.roster.order(
+            fresh,
+            pin.options.policy(),
+            Occasion { staying: &others, named: &pin.named, ..Occasion::default() },
+        );
         let Some(fresh) = fresh.get(..lacking).filter(|_| !pin.is_everywhere()) else {
             // The operator may have removed the cause, and should not have to wait for their backoff.
             for peer in failed {

@@ -34,7 +34,9 @@ impl ClaimService {
     }
 
     fn default_factors(&self, owner: &Owner) -> ReplicationFactors {
-        self.settings(owner).factors(self.roster.default_replication())
+        // A tenant's limit is what it gets by default, and that comes with the default policy.
+        let policy = self.roster.policies().default.clone().filter(|_| !owner.is_operator());
+        self.roster.default_factors(owner, &policy.unwrap_or_default())
     }
 
     /// Fills in the factors that are not `asked` for, and lowers those that `owner` may not have.

@@ -150,6 +150,7 @@ impl ClaimService {
             added.retain(|peer| running.contains(peer) && !pin.allocations.contains(peer));
             let mut added = self.roster.order_for_claim(
                 added,
+                pin.options.policy(),
                 Occasion { staying: &kept, named: &pin.named, ..Occasion::default() },
             );
             added.truncate(needed.saturating_sub(kept.len()));

@@ -101,6 +101,9 @@ impl ClaimService {
         if let OperationKind::Pin(pin) | OperationKind::PinUpdate { pin, .. } = &mut operation.kind {
             self.roster.correct_expiry(pin, operation.expires_in)?;
         }
+        if let OperationKind::Pin(pin) = &mut operation.kind {
+            Box::pin(self.apply_policy(&by.owner(), pin)).await?;
+        }
         // An edit brings nothing back, and a drain may need it.
         let is_edit = !is_upload && matches!(operation.precondition, Precondition::IfMatch(_));
         operation

@@ -160,8 +160,14 @@ impl ClaimService {
             asked.options.replication = before.options.replication;
         }
 
+        let has_other_policy =
+            !before.options.policy().is_empty() && before.options.policy() != asked.options.policy();
         let has_other_form = was_sharded != root.is_sharded;
-        let is_protected = root.keeps_pin || has_other_form || before.is_weakened_by(&asked);
+        let is_protected =
+            root.keeps_pin || has_other_form || before.is_weakened_by(&asked) || has_other_policy;
+        if has_other_policy {
+            asked.options.replication = before.options.replication;
+        }
         let mut pin = if root.keeps_pin { before.clone() } else { before.strengthened_by(&asked) };
         pin.depth = before.strengthened_by(&asked).depth;
         if !is_protected {
@@ -181,14 +187,16 @@ impl ClaimService {
     /// Chooses the holders of a pin that existed. It moves to the receivers only if the upload replaces it anyway.
     fn place_upload(&self, pin: &mut Pin, root: &UploadedRoot, kept: &Kept) {
         let names_peers = !root.asked.options.user_allocations.is_empty();
-        let may_move = !kept.is_protected && (pin.named.is_empty() || names_peers);
+        let policy = &pin.options.policy().to_owned();
+        let are_allowed = root.receivers.iter().all(|peer| self.roster.is_allowed(peer, policy));
+        let may_move = !kept.is_protected && are_allowed && (pin.named.is_empty() || names_peers);
         if may_move {
             pin.allocations.clone_from(&root.receivers);
             pin.options.user_allocations.clone_from(&root.asked.options.user_allocations);
         } else {
             let beside_holders = Occasion { staying: &pin.allocations, ..Occasion::default() };
-            pin.fill_allocations(self.roster.order(root.receivers.clone(), beside_holders));
-            pin.fill_allocations(self.roster.candidates_for_claim(&pin.allocations));
+            pin.fill_allocations(self.roster.order(root.receivers.clone(), policy, beside_holders));
+            pin.fill_allocations(self.roster.candidates_for_claim(policy, &pin.allocations));
         }
     }
 }

@@ -56,7 +56,8 @@ impl MfsService {
         if is_empty {
             system.state.lock().progress.on_copied(root.changed);
         }
-        let factors = self.claims.factors(owner, Default::default());
+        let roster = &self.claims.roster;
+        let factors = roster.default_factors(owner, roster.policies().default.as_deref().unwrap_or_default());
         let mut kept = Vec::new();
         for id in root.claims.iter().filter(|_| !is_empty) {
             if self.claims.get(owner, *id).await?.is_some() {
@@ -184,6 +185,9 @@ impl MfsService {
             pin.allocations.push(local);
         }
         pin.options.name = source.to_string();
+        let policies = claims.roster.policies();
+        policies.fill_in(&mut pin.options, None);
+        pin.options.replication = claims.roster.default_factors(owner, pin.options.policy());
         let claim =
             Claim { request: root.changed.0, size: Some(root.size), source, ..claims.draft(owner, pin) };
         claims.put(claim, Admission::Admitted, Precondition::None).boxed().await?;

@@ -53,10 +53,12 @@ impl PinService {
             };
             pin.allocations.retain(|holder| *holder != peer);
             let candidates = self.candidates_without(peer, &pin);
-            let tags = self.roster.tags_of(candidates.iter().chain(&pin.allocations));
+            let layout = self.roster.layout_of(candidates.iter().chain(&pin.allocations));
+            let rule = layout.rule(pin.options.policy());
             let policy = pin.options.replication.policy().ok();
-            let enough = policy
-                .and_then(|policy| allocate_after_removal(policy, &pin.allocations, &candidates, &tags).ok());
+            let enough = policy.and_then(|policy| {
+                allocate_after_removal(policy, &pin.allocations, &candidates, &rule.tags).ok()
+            });
             let has_enough = enough.map(|allocations| pin.allocations = allocations).is_some();
             if pin.allocations.is_empty() {
                 // Too few holders are better than none.
@@ -84,6 +86,10 @@ impl PinService {
         staying.retain(self.roster.may_hold());
         let full = Vec::from_iter(staying.iter().filter(|holder| !peers.contains(holder)));
         peers.extend(full);
-        self.roster.order(peers, Occasion { staying: &staying, named: &pin.named, ..Occasion::default() })
+        self.roster.order(
+            peers,
+            pin.options.policy(),
+            Occasion { staying: &staying, named: &pin.named, ..Occasion::default() },
+        )
     }
 }

@@ -39,7 +39,11 @@ impl PinService {
             consensus.submit(operation).await.inspect_err(|error| self.log_shortage(&request.cid, error))
         };
         let named = &request.options.user_allocations;
-        operation.ranked_candidates = self.roster.candidates(Occasion { named, ..Occasion::default() });
+        operation.ranked_candidates = self.roster.order(
+            self.roster.eligible(named),
+            request.options.policy(),
+            Occasion { named, ..Occasion::default() },
+        );
         // Nearly all pins are new. Trying that first saves them a read of the store.
         let may_be_new = matches!(operation.precondition, Precondition::None | Precondition::IfAbsent);
         if may_be_new && operation.request_id.is_none() {
@@ -63,6 +67,7 @@ impl PinService {
     /// Ranks the peers for a pin that exists. A holder that is not among them loses the pin if too few others are left.
     async fn rank_beside_holders(&self, current: &Pin, request: &PinOptions) -> Vec<PeerId> {
         let named = &request.user_allocations;
+        let policy = request.policy();
         let factors = self.factors(request);
         let mut holders =
             if current.is_everywhere() { self.roster.running() } else { current.allocations.clone() };
@@ -77,7 +82,11 @@ impl PinService {
             && holders.iter().all(is_wanted);
         if is_edit {
             peers.extend(ineligible);
-            return self.roster.order(peers, Occasion { staying: &holders, named, ..Occasion::default() });
+            return self.roster.order(
+                peers,
+                policy,
+                Occasion { staying: &holders, named, ..Occasion::default() },
+            );
         }
         let some_must_go = usize::try_from(factors.max).is_ok_and(|max| holders.len() > max);
         let complete =
@@ -85,10 +94,16 @@ impl PinService {
         peers.extend(ineligible.into_iter().filter(|peer| complete.contains(peer) && is_wanted(peer)));
         let (mut counting, others): (Vec<_>, Vec<_>) =
             peers.into_iter().partition(|peer| holders.contains(peer));
-        if some_must_go {
-            counting = self.order_holders(counting, current, named, &complete);
-        }
-        let others = self.roster.order(others, Occasion { staying: &counting, named, ..Occasion::default() });
+        counting = match some_must_go {
+            true => self.order_holders(counting, current, request, &complete),
+            false => self.roster.order(
+                counting.clone(),
+                policy,
+                Occasion { staying: &counting, ..Occasion::default() },
+            ),
+        };
+        let others =
+            self.roster.order(others, policy, Occasion { staying: &counting, named, ..Occasion::default() });
         [counting, others].concat()
     }
 
@@ -97,7 +112,7 @@ impl PinService {
         &self,
         mut holders: Vec<PeerId>,
         current: &Pin,
-        named: &[PeerId],
+        request: &PinOptions,
         complete: &[PeerId],
     ) -> Vec<PeerId> {
         let incomplete = Vec::from_iter(holders.iter().copied().filter(|peer| !complete.contains(peer)));
@@ -106,7 +121,11 @@ impl PinService {
             current.allocations.iter().position(|holder| holder == peer).unwrap_or(usize::MAX)
         };
         holders.sort_by_key(|peer| incomplete.contains(peer).then(|| age(peer)));
-        self.roster.order(holders, Occasion { named, doubtful: &incomplete, ..Occasion::default() })
+        self.roster.order(
+            holders,
+            request.policy(),
+            Occasion { named: &request.user_allocations, doubtful: &incomplete, ..Occasion::default() },
+        )
     }
 
     /// Logs an explanation if `error` means that too few peers were available to allocate the pin. The client's error gives

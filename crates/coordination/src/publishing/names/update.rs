@@ -1,10 +1,11 @@
 //! Reads and writes the row of a name. Every change goes this way: store, sign, announce, and then let old versions go.
 
 use cluster_core::{
-    PeerId,
+    PeerId, PinOptions, ReplicationFactors,
     access::{self, Caller},
     claims::Owner,
     naming::{Name, Secret, index::List, read},
+    policy::POLICY_KEY,
     ports::{
         BoxFuture,
         cluster_api::ApiError,
@@ -128,7 +129,7 @@ impl NameService {
     /// Changes the settings in memory.
     pub(super) fn apply(&self, edit: &NameEdit, name: &mut Name) -> Result<(), ApiError> {
         let mut new = name.settings.clone();
-        let NameEdit { keep, lifetime, ttl, pin, .. } = edit.clone();
+        let NameEdit { keep, lifetime, ttl, mut pin, .. } = edit.clone();
         new.keep = keep.unwrap_or(new.keep);
         new.lifetime = lifetime.unwrap_or(new.lifetime);
         new.ttl = ttl.unwrap_or(new.ttl);
@@ -139,10 +140,16 @@ impl NameService {
         );
         self.claims.check_options(&name.owner, &pin)?;
         if !pin.name.is_empty() {
-            new.pin_name = pin.name;
+            new.pin_name.clone_from(&pin.name);
         }
-        if !pin.metadata.is_empty() {
-            new.metadata = pin.metadata;
+        let names_policy = pin.policy_entry().is_some();
+        pin.inherit_metadata(&PinOptions { metadata: new.metadata.clone(), ..PinOptions::default() });
+        new.metadata.clone_from(&pin.metadata);
+        if names_policy || pin.replication != ReplicationFactors::default() {
+            if self.roster.policies().replication(pin.policy()).is_none() {
+                pin.replication = ReplicationFactors { min: new.replication.0, max: new.replication.1 };
+            }
+            self.roster.apply_policy(&name.owner, &mut pin, None)?;
         }
         if new != name.settings {
             new.changed = name.next_time(now());
@@ -220,6 +227,10 @@ impl NameService {
             };
             for claim in &before.as_ref().map(Name::claims).unwrap_or_default() - &name.claims() {
                 self.release_by(by, &name.owner, claim).await;
+            }
+            let policy_of = |name: &Name| name.settings.metadata.get(POLICY_KEY).cloned();
+            if before.as_ref().is_some_and(|before| policy_of(before) != policy_of(&name)) {
+                Box::pin(self.pass_policy_on(&name)).await?;
             }
             // The request may have begun before `tenant rm` looked for names.
             if before.is_none() && !name.owner.is_operator() {

@@ -23,12 +23,26 @@ impl NameService {
         &self,
         Name { owner, label, settings, .. }: &Name,
     ) -> Result<PinOptions, ApiError> {
-        let replication = self
-            .claims
-            .factors(owner, ReplicationFactors { min: settings.replication.0, max: settings.replication.1 });
-        replication.policy().map_err(|error| SubmitError::Rejected(Rejection::from(error)))?;
         let name = if settings.pin_name.is_empty() { label.to_string() } else { settings.pin_name.clone() };
-        Ok(PinOptions { replication, name, metadata: settings.metadata.clone(), ..PinOptions::default() })
+        let mut options = PinOptions { name, metadata: settings.metadata.clone(), ..PinOptions::default() };
+        let policies = self.roster.policies();
+        policies.fill_in(&mut options, None);
+        let own = ReplicationFactors { min: settings.replication.0, max: settings.replication.1 };
+        let prescribed = policies.replication(options.policy()).filter(|_| owner.is_operator());
+        options.replication = self.claims.factors(owner, prescribed.unwrap_or(own));
+        options.replication.policy().map_err(|error| SubmitError::Rejected(Rejection::from(error)))?;
+        Ok(options)
+    }
+
+    /// Gives the kept versions the policy of their name. Its other settings are only for new versions.
+    pub(super) async fn pass_policy_on(&self, name: &Name) -> Result<(), ApiError> {
+        let options = self.pin_options(name)?;
+        for id in name.claims() {
+            if let Some(claim) = self.claims.get(&name.owner, id).await?.filter(Claim::is_live) {
+                self.claims.set_policy(claim, &options).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Makes a claim, or renews its time. Unless `holders` are given, those of the current version are preferred.

@@ -3,7 +3,7 @@
 
 use super::{
     RepairService, lagging_peers::count_without_lagging, live_copies::Living, sharded_roots::ShardedRoots,
-    survey::Answers,
+    sites::SupposedLosses, survey::Answers,
 };
 use crate::{membership::inventory::LocalStates, sync::status::Changes};
 use cluster_core::{
@@ -15,12 +15,12 @@ use cluster_core::{
     planner::{Progress, Situation},
     ports::{
         cluster_api::ApiError,
-        repair_api::{ContentHealth, PeerContent, Problem},
+        repair_api::{ContentHealth, PeerContent, Problem, Supposed},
         rpc::Holdings,
     },
     tables::{Drains, Retired},
 };
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// What counts as one pin.
 #[derive(Clone, Copy)]
@@ -40,9 +40,18 @@ pub(super) struct Evidence {
     /// For each peer that lags, how many of its pins it has not heard of.
     pub(super) unheard_pins: Vec<(PeerId, u64)>,
     pub(super) living: Living,
+    pub(super) losses: SupposedLosses,
     pub(super) sharded: ShardedRoots,
     /// How many pins each set of holders has. The parts of the `sharded` roots are not among them.
     pub(super) whole_pins: Vec<(HolderSet, u64)>,
+}
+
+impl Evidence {
+    /// Counts the whole pins whose set is wanted, and the roots that have such a part.
+    pub(super) fn count_pins(&self, is_wanted: impl Fn(&HolderSet) -> bool) -> u64 {
+        let whole: u64 = self.whole_pins.iter().filter(|(set, _)| is_wanted(set)).map(|(_, pins)| pins).sum();
+        whole + self.sharded.roots_among(&self.living, is_wanted).len() as u64
+    }
 }
 
 /// Returns the number of pins that `peer` should hold.
@@ -51,14 +60,18 @@ pub(super) fn assigned(counters: &Counters, peer: &PeerId) -> u64 {
 }
 
 impl RepairService {
-    pub(super) async fn judge_copies(&self, unit: Unit) -> Result<ContentHealth, ApiError> {
+    pub(super) async fn judge_copies(
+        &self,
+        unit: Unit,
+        without: &[Supposed],
+    ) -> Result<ContentHealth, ApiError> {
         self.require_overview("judge the copies").await?;
         // The peers are asked before the sync. So a new upload is either in an answer, or its pin is among the changes.
         let mut states = LocalStates::of_writers(&self.sync_status).await;
         self.await_fresh_roots(&mut states).await;
         let may_be_behind = self.sync_status.catch_up(Changes::Sent).await.err();
         let other_state = Box::pin(self.state_health(&states)).await?;
-        let evidence = self.gather_evidence(states, unit).await?;
+        let evidence = self.gather_evidence(states, unit, without).await?;
         let Evidence { situation, sharded, living, whole_pins, .. } = &evidence;
 
         let mut problems = self.problems_of_absent_peers(&evidence);
@@ -75,12 +88,16 @@ impl RepairService {
             of_planner.into_iter().map(|problem| Problem { pins: problem.pins.min(most_stuck), ..problem }),
         );
         problems.extend(self.roster.clock_problems().into_iter().map(Problem::general));
+        problems.extend(self.problems_of_policies(&evidence));
         sharded.explain(&mut problems);
 
         let peers = self.describe_peers(&evidence).await;
         problems.extend(peers.iter().filter_map(|peer| self.problem_of_full_kubo(peer)));
         let mut health = ContentHealth {
             census,
+            misplaced: self.count_misplaced(&evidence),
+            sites: Vec::new(),
+            without: None,
             on_untrusted: self.count_pins_that_need_untrusted(&evidence),
             doubt: self.doubt(&evidence, may_be_behind),
             silent_state: None,
@@ -93,23 +110,42 @@ impl RepairService {
             is_rebalancing: situation.is_rebalancing,
             peers,
         };
-        other_state.add_to(&mut health);
+        other_state.add_to(&mut health, living);
+        evidence.losses.report(&mut health);
         Ok(health)
     }
 
-    async fn gather_evidence(&self, states: LocalStates, unit: Unit) -> Result<Evidence, ApiError> {
+    async fn gather_evidence(
+        &self,
+        states: LocalStates,
+        unit: Unit,
+        without: &[Supposed],
+    ) -> Result<Evidence, ApiError> {
         let (counters, mut whole_pins) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let mut answers = self.ask(&situation, |_| true).await;
         let unheard_pins = self.find_lagging_peers(&situation, &counters, &mut answers).await?;
-        let living = self.living(&situation, &answers, &whole_pins).await;
+        let mut living = self.living(&situation, &answers, &whole_pins).await;
+        let losses = self.supposed_losses(&situation, without)?;
+        living.losses =
+            losses.all().map(|peers| peers.iter().map(|peer| self.daemon_of(peer)).collect()).collect();
         whole_pins.push((living.everywhere(), counters.get(Counter::Everywhere)));
         let sharded = match unit {
             Unit::Root => Box::pin(self.judge_sharded(&living)).await?,
             Unit::Shard => ShardedRoots::default(),
         };
         sharded.subtract_from(&mut whole_pins);
-        Ok(Evidence { states, counters, situation, answers, unheard_pins, living, sharded, whole_pins })
+        Ok(Evidence {
+            states,
+            counters,
+            situation,
+            answers,
+            unheard_pins,
+            living,
+            losses,
+            sharded,
+            whole_pins,
+        })
     }
 
     /// Returns the gravest reason why the counts may be wrong. With one, the verdict is never "safe".
@@ -136,14 +172,11 @@ impl RepairService {
 
     /// Counts the pins that would be further below their minimum without the peers that are no writers.
     fn count_pins_that_need_untrusted(&self, evidence: &Evidence) -> u64 {
-        let Evidence { answers, living, sharded, whole_pins, .. } = evidence;
+        let Evidence { answers, living, .. } = evidence;
         let untrusted = Vec::from_iter(answers.keys().copied().filter(|peer| !self.roster.is_writer(peer)));
         let needs_them =
             |set: &HolderSet| living.copies(set, &untrusted) < living.copies(set, &[]).min(set.min);
-        let whole: u64 = whole_pins.iter().filter(|(set, _)| needs_them(set)).map(|(_, pins)| pins).sum();
-        let everywhere = living.everywhere();
-        let roots = sharded.roots_with(|set| needs_them(set.unwrap_or(&everywhere)));
-        whole + roots.len() as u64
+        evidence.count_pins(needs_them)
     }
 
     async fn describe_peers(&self, evidence: &Evidence) -> Vec<PeerContent> {
@@ -187,6 +220,7 @@ impl RepairService {
         PeerContent {
             peer,
             peername: self.roster.last_ping(&peer).peername,
+            tags: self.roster.tags(&peer).map(Arc::unwrap_or_clone).unwrap_or_default(),
             is_up: answer.is_some(),
             reachability: self.roster.state(&peer).reachability(),
             is_draining: rows.has::<Drains>(&peer),

@@ -3,7 +3,7 @@
 use super::RepairService;
 use crate::{replication::repair::live_copies::Living, status::PinCall};
 use cluster_core::{
-    PeerId, PinKey, StatusFilter, TrackerStatus,
+    PeerId, Pin, PinKey, StatusFilter, TrackerStatus,
     pinset::tracker_row::is_complete_surplus,
     pinset::{
         counters::Counter,
@@ -41,6 +41,13 @@ impl RepairService {
         sets.push((living.everywhere(), counters.get(Counter::Everywhere)));
 
         // The indexes find the pins with which something is wrong. Only a scan finds the others.
+        let places = self.places(&living);
+        let is_misplaced = |set: &HolderSet| match figure {
+            Figure::Misplaced => places.is_misplaced(set),
+            Figure::AgainstPolicy => places.is_against_policy(set),
+            _ => false,
+        };
+        let is_about_places = matches!(figure, Figure::Misplaced | Figure::AgainstPolicy);
         let counts_sound_pins = sets.iter().filter(|(_, pins)| *pins > 0).any(|(set, _)| {
             let is_sound = !set.is_irregular() && set.peers.iter().all(|peer| running.contains_key(peer));
             is_sound && is_counted(figure, &living, set, &[], &[])
@@ -48,12 +55,25 @@ impl RepairService {
         let sharded = Box::pin(self.judge_sharded(&living)).await?;
         let is_after = |key: &PinKey| after.as_ref().is_none_or(|after| key > after);
         let leaving = self.roster.leaving();
-        let moving = if figure == Figure::Stuck { sharded.moving_roots(&leaving) } else { BTreeSet::new() };
+        let moving = if figure == Figure::Stuck {
+            sharded.moving_roots(&leaving)
+        } else {
+            sharded.roots_among(&living, is_misplaced)
+        };
         let roots = Vec::from_iter(sharded.roots.iter().filter(|(key, (pin, census))| {
             is_after(key) && (counts(figure, census) || moving.contains(&pin.cid))
         }));
         let lists = if counts_sound_pins || figure == Figure::AtFactor {
             vec![self.all_keys(after).await?]
+        } else if is_about_places {
+            let holders = BTreeSet::from_iter(
+                sets.iter().filter(|(set, _)| is_misplaced(set)).filter_map(|(set, _)| set.peers.first()),
+            );
+            let mut lists = Vec::new();
+            for holder in holders {
+                lists.push(self.pinset.indexed(peer_prefix(holder), after.clone(), EXAMINED).await?);
+            }
+            lists
         } else {
             let away =
                 situation.peers.iter().filter(|(peer, seen)| seen.is_leaving || !running.contains_key(peer));
@@ -73,7 +93,9 @@ impl RepairService {
             Vec::from_iter(roots.into_iter().filter(|(key, _)| is_due(key)).map(|(_, (pin, _))| pin.clone()));
         let keys = lists.into_iter().flatten().filter(|key| is_due(key) && !sharded.parts.contains_key(key));
         let pins = self.pinset.pins_of(BTreeSet::from_iter(keys).into_iter().collect()).await?;
-        let pins = Vec::from_iter(pins.into_iter().map(|(pin, _)| pin));
+        let may_be_listed =
+            |pin: &Pin| !is_about_places || HolderSet::of(pin).is_some_and(|set| is_misplaced(&set));
+        let pins = Vec::from_iter(pins.into_iter().map(|(pin, _)| pin).filter(may_be_listed));
         let waiting = self.waiting_owners(pins.iter()).await?;
 
         let is_listed = |GlobalPinStatus { pin, peers, .. }: &GlobalPinStatus| {
@@ -81,6 +103,9 @@ impl RepairService {
             else {
                 return false;
             };
+            if is_about_places {
+                return true;
+            }
             let is_pinned =
                 |peer: &PeerId| peers.iter().any(|on| on.peer == *peer && on.status == TrackerStatus::Pinned);
             let lacking = Vec::from_iter(
@@ -133,7 +158,7 @@ fn is_counted(
     surplus: &[PeerId],
 ) -> bool {
     let mut census = Census::default();
-    living.count(&mut census, 1, set, lacking, surplus);
+    census.count(1, &living.judge(set, lacking, surplus));
     counts(figure, &census)
 }
 
@@ -145,6 +170,8 @@ fn counts(figure: Figure, census: &Census) -> bool {
         Figure::SingleCopy => census.single_copy(),
         Figure::NoCopy => census.no_copy(),
         Figure::NeverArrived => census.never_arrived,
+        // That does not depend on the copies.
+        Figure::Misplaced | Figure::AgainstPolicy => 0,
     };
     count > 0
 }

@@ -87,7 +87,7 @@ impl RepairService {
         let (counters, mut sets) = self.counters_and_sets().await?;
         let situation = self.situation(&counters);
         let answers = self.ask(&situation, |_| true).await;
-        let mut takers = self.spaces(&situation, &answers).peers;
+        let PeerSpaces { peers: mut takers, layout } = self.spaces(&situation, &answers);
         takers.retain(|other, space| *other != peer && space.takes_pins && space.may_confirm);
         if takers.is_empty() {
             return refuse(
@@ -103,7 +103,25 @@ impl RepairService {
         let mut short_sets = Vec::new();
         for (set, count) in &sets {
             let staying = set.peers.iter().filter(|other| stays(other)).count();
-            if staying + takers.keys().filter(|taker| !set.peers.contains(taker)).count() < set.min {
+            let rule = layout.rule(&set.policy);
+            let lacking = Vec::from_iter(takers.keys().filter(|taker| !set.peers.contains(taker)));
+            if staying + lacking.len() >= set.min
+                && staying + lacking.iter().filter(|taker| rule.allows(taker)).count() < set.min
+            {
+                let ruled_out = lacking.iter().filter_map(|taker| {
+                    Some(format!(
+                        "{} {}",
+                        self.roster.name_of(taker),
+                        layout.objection_to(taker, &set.policy)?
+                    ))
+                });
+                let ruled_out = Vec::from_iter(ruled_out).join("; ");
+                return refuse(format!(
+                    "too few peers would be left for the policy {}. Add one that it allows, or change it. Ruled out: {ruled_out}",
+                    set.policy
+                ));
+            }
+            if staying + lacking.len() < set.min {
                 short += count;
                 factor = factor.max(set.min);
                 short_sets.push(set.clone());

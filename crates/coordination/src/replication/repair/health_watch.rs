@@ -4,7 +4,10 @@ use super::{RepairService, content_health::Unit};
 use cluster_core::{
     PeerId,
     planner::Census,
-    ports::{cluster_api::ApiError, repair_api::ContentHealth},
+    ports::{
+        cluster_api::ApiError,
+        repair_api::{ContentHealth, Misplaced},
+    },
 };
 use std::sync::Arc;
 
@@ -15,6 +18,7 @@ struct Basis {
     batch: u64,
     /// The census in which each shard is a pin.
     by_shards: Census,
+    misplaced_shards: Misplaced,
     /// The peers that have said what they hold.
     up: Vec<PeerId>,
 }
@@ -23,8 +27,8 @@ struct Basis {
 /// holders' counts. It reads the roots only if a copy is lacking or something has changed.
 pub struct HealthWatch {
     repairs: Arc<RepairService>,
-    /// The last census of roots, if all was well.
-    at_rest: Option<(Basis, Census)>,
+    /// The last count of roots, if all was well.
+    at_rest: Option<(Basis, ContentHealth)>,
 }
 
 fn is_well(health: &ContentHealth) -> bool {
@@ -48,21 +52,27 @@ impl HealthWatch {
     pub async fn figures(&mut self) -> Result<ContentHealth, ApiError> {
         let repairs = &self.repairs;
         if !repairs.sharding.is_used() {
-            return repairs.judge_copies(Unit::Root).await;
+            return repairs.judge_copies(Unit::Root, &[]).await;
         }
         let batch = repairs.pinset.newest_batch();
-        let by_shards = repairs.judge_copies(Unit::Shard).await?;
-        let basis = Basis { batch, by_shards: by_shards.census, up: peers_up(&by_shards) };
+        let by_shards = repairs.judge_copies(Unit::Shard, &[]).await?;
+        let basis = Basis {
+            batch,
+            by_shards: by_shards.census.clone(),
+            misplaced_shards: by_shards.misplaced,
+            up: peers_up(&by_shards),
+        };
         if is_well(&by_shards)
-            && let Some((counted, census)) = &self.at_rest
+            && let Some((counted, by_roots)) = &self.at_rest
             && *counted == basis
         {
-            return Ok(ContentHealth { census: *census, ..by_shards });
+            let ContentHealth { census, misplaced, sites, .. } = by_roots.clone();
+            return Ok(ContentHealth { census, misplaced, sites, ..by_shards });
         }
-        let by_roots = repairs.judge_copies(Unit::Root).await?;
+        let by_roots = repairs.judge_copies(Unit::Root, &[]).await?;
         // A peer may have come or gone between the two.
         let is_at_rest = is_well(&by_shards) && is_well(&by_roots) && peers_up(&by_roots) == basis.up;
-        self.at_rest = is_at_rest.then_some((basis, by_roots.census));
+        self.at_rest = is_at_rest.then(|| (basis, by_roots.clone()));
         Ok(by_roots)
     }
 }

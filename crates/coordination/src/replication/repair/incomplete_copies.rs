@@ -165,7 +165,7 @@ impl RepairService {
 
         // Content that nobody has ever had is not lost, so a tenant's typing error raises no alarm.
         if let Some(owners) = incomplete.waiting_owners.filter(|_| is_whole_pin && has_no_copy) {
-            living.count(census, -1, &set, &[], &[]);
+            census.count(-1, &living.judge(&set, &[], &[]));
             census.never_arrived += 1;
             findings.never_arrived_example = Some(pin.cid);
             findings.waiting_owners.extend(owners.iter().cloned());

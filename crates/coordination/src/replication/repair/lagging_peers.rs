@@ -76,7 +76,7 @@ pub(super) fn count_without_lagging(evidence: &Evidence) -> Census {
     }
     let mut census = Census::default();
     for group in &groups {
-        living.count(&mut census, group.pins.cast_signed(), group.set, &group.lacking, &[]);
+        census.count(group.pins.cast_signed(), &living.judge(group.set, &group.lacking, &[]));
     }
     census
 }

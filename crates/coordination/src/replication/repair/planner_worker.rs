@@ -1,6 +1,6 @@
 //! The worker of the planner's state machine. Every peer runs it, and on all but one it only watches the pings.
 
-use super::{RepairService, spread_watch::SpreadWatch};
+use super::{RepairService, placement_watch::PlacementWatch};
 use crate::pinset_reader::pages::PINS_PER_CALL;
 use cluster_core::{
     Backoff, Pin, PinKey,
@@ -36,7 +36,7 @@ struct Worker {
     counters: Counters,
     /// The batch of the store that the counters are from, and until when they are used even if there is a newer one.
     counted: Option<(u64, Instant)>,
-    spread: SpreadWatch,
+    placement: PlacementWatch,
     /// The version of each pin that the planner has just looked at. A repair is made only to that version.
     versions: HashMap<PinKey, Etag>,
 }
@@ -52,7 +52,7 @@ impl RepairService {
                 role: Role::StandsBy,
                 counters: Counters::default(),
                 counted: None,
-                spread: SpreadWatch::default(),
+                placement: PlacementWatch::default(),
                 versions: HashMap::new(),
             };
             let mut pause = DELAYS.max;
@@ -80,8 +80,11 @@ impl Worker {
     async fn round(&mut self) -> Result<bool, ApiError> {
         let Some(situation) = self.observe().await? else { return Ok(false) };
         let repairs = self.repairs.clone();
-        let is_poorly_spread = self.spread.check(&repairs, &situation).await?;
-        self.planner.observe_spread(steady_now(), is_poorly_spread);
+        let misplacement = self.placement.check(&repairs, &situation).await?;
+        self.planner.observe_placement(steady_now(), misplacement);
+        if let Err(error) = Box::pin(repairs.remember_tags(&situation)).await {
+            tracing::debug!(target: "planner", %error, "cannot store the tags of the peers; trying again");
+        }
         if self.planner.wants_survey(steady_now()) {
             let spaces = repairs.spaces_and_paths(&situation).await;
             self.planner.on_survey(steady_now(), spaces, &repairs.counters_and_sets().await?.1);

@@ -1,15 +1,12 @@
 //! Counts each sharded root as one pin, with the copies of its weakest shard (reference/shards.md#health).
 
-use super::{
-    RepairService,
-    live_copies::{Copies, Living},
-};
+use super::{RepairService, live_copies::Living};
 use crate::sharding::{Surveyed, shown_roots};
 use cluster_core::{
     Cid, PeerId, Pin, PinDepth, PinKey,
     byte_size::ByteSize,
     pinset::holder_sets::HolderSet,
-    planner::Census,
+    planner::{Census, Copies},
     ports::{cluster_api::ApiError, datastore::Snapshot, repair_api::Problem},
     shards::{Part, PartKind, Record, State, read},
 };
@@ -72,6 +69,19 @@ impl ShardedRoots {
         parts.flat_map(|part| part.counted_as.iter().copied()).collect()
     }
 
+    /// Like [`Self::roots_with`], but judges each set once.
+    pub(super) fn roots_among(
+        &self,
+        living: &Living,
+        is_wanted: impl Fn(&HolderSet) -> bool,
+    ) -> BTreeSet<Cid> {
+        let everywhere = living.everywhere();
+        let mut sets =
+            BTreeSet::from_iter(self.parts.values().map(|part| part.set.as_ref().unwrap_or(&everywhere)));
+        sets.retain(|set| is_wanted(set));
+        self.roots_with(|set| sets.contains(set.unwrap_or(&everywhere)))
+    }
+
     /// Finds the roots that have a part which [`must_move`].
     pub(super) fn moving_roots(&self, leaving: &[PeerId]) -> BTreeSet<Cid> {
         self.roots_with(|set| set.is_some_and(|set| must_move(set, leaving)))
@@ -110,10 +120,7 @@ impl ShardedRoots {
         if self.parts.is_empty() {
             return u64::MAX;
         }
-        let is_at_factor = |set: &HolderSet| {
-            let ((allocated, _), (_, wanted)) = living.judge(set, &[], &[]);
-            allocated >= wanted
-        };
+        let is_at_factor = |set: &HolderSet| living.judge(set, &[], &[]).is_at_factor();
         let whole = sets.iter().filter(|(set, _)| must_move(set, leaving) && is_at_factor(set));
         let moving = self.moving_roots(leaving);
         let roots =
@@ -123,13 +130,13 @@ impl ShardedRoots {
 
     fn add_pin(&mut self, pin: Pin, weakest: Option<Copies>) {
         let mut census = Census::default();
-        count(&mut census, weakest);
+        count(&mut census, weakest.as_ref());
         self.weakest.push(weakest);
         self.roots.insert(pin.key(), (pin, census));
     }
 
     pub(super) fn add_to(&self, census: &mut Census) {
-        self.weakest.iter().for_each(|weakest| count(census, *weakest));
+        self.weakest.iter().for_each(|weakest| count(census, weakest.as_ref()));
         let is_arriving = |(pin, own): &&(Pin, Census)| {
             own.no_copy() > 0 && pin.reference.is_none() && super::incomplete_copies::is_new(pin)
         };
@@ -146,9 +153,9 @@ impl ShardedRoots {
     }
 }
 
-fn count(census: &mut Census, weakest: Option<Copies>) {
+fn count(census: &mut Census, weakest: Option<&Copies>) {
     match weakest {
-        Some((copies, factors)) => census.count(1, copies, factors),
+        Some(copies) => census.count(1, copies),
         None => census.never_arrived += 1,
     }
 }
@@ -208,7 +215,7 @@ impl RepairService {
                 // The whole form counts until there are shards, and for as long as those have fewer copies.
                 if is_recursive
                     && (record.layout.is_none()
-                        || (is_form && self.has_more_whole(record, &whole, weakest).await?))
+                        || (is_form && self.has_more_whole(record, &whole, &weakest).await?))
                 {
                     continue;
                 }
@@ -220,7 +227,7 @@ impl RepairService {
                         PartCopies { set, lacking, surplus, root: None, counted_as: vec![pin.cid] },
                     );
                 } else if let Some(found) = self.survey_whole(record, &whole, living).await? {
-                    weakest = in_both_forms(weakest, found.copies(living));
+                    weakest = in_both_forms(&weakest, &found.copies(living));
                     judged.parts.insert(pin.key(), found);
                 }
             }
@@ -251,10 +258,9 @@ impl RepairService {
     }
 
     /// Returns whether the `weakest` shard of `record` is below its minimum, and the `whole` form has more copies.
-    async fn has_more_whole(&self, record: &Record, whole: &Pin, weakest: Copies) -> Result<bool, ApiError> {
-        let ((allocated, surplus), (minimum, _)) = weakest;
-        let in_shards = allocated + surplus;
-        Ok(in_shards < minimum && self.sharding.whole_copies(record, whole.key()).await? > in_shards)
+    async fn has_more_whole(&self, record: &Record, whole: &Pin, weakest: &Copies) -> Result<bool, ApiError> {
+        let in_shards = weakest.living();
+        Ok(in_shards < weakest.min && self.sharding.whole_copies(record, whole.key()).await? > in_shards)
     }
 
     /// Surveys the `whole` pin that somebody keeps beside the shards of `record`. Listings have one pin for both.
@@ -326,39 +332,50 @@ fn judge_root(record: &Record, parts: &[Part], living: &Living, judged: &mut Sha
     let everywhere = living.everywhere();
     let factors = record.options.replication;
     let min = factors.needed();
-    let none = ((0, 0), (min, min));
+    let none = Copies { min, wanted: min, ..Copies::default() };
     let Some(total) = record.layout.map(|layout| layout.parts) else { return none };
     let judge = |part: &Part| {
-        let Some(found) = judged.parts.get(&PinKey::from_cid(&part.cid)) else { return none };
+        let Some(found) = judged.parts.get(&PinKey::from_cid(&part.cid)) else { return none.clone() };
         // Another version may have given the shard higher factors.
-        let peers = found.set.as_ref().unwrap_or(&everywhere).peers.clone();
         let max = usize::try_from(factors.max).unwrap_or(everywhere.max);
-        living.judge(
-            &HolderSet { peers, min, max, is_placed_by_cluster: false },
-            &found.lacking,
-            &found.surplus,
-        )
+        let set = HolderSet { min, max, ..found.set.clone().unwrap_or_else(|| everywhere.clone()) };
+        living.judge(&set, &found.lacking, &found.surplus)
     };
-    let unclaimed = std::iter::repeat_n(none, total.saturating_sub(parts.len() as u64) as usize);
+    let unclaimed = std::iter::repeat_n(none.clone(), total.saturating_sub(parts.len() as u64) as usize);
     let all = Vec::from_iter(parts.iter().map(judge).chain(unclaimed));
-    let short = all.iter().filter(|((allocated, surplus), _)| allocated + surplus < min).count();
+    let short = all.iter().filter(|copies| copies.living() < min).count();
     judged.problems.extend((short > 0).then(|| Problem {
         pins: 1,
         cause: format!("{short} of its {} shards have fewer living copies than the minimum: `cluster-ctl pin ls --shards <CID>` lists them", all.len()),
         example: record.root,
     }));
-    all.into_iter()
-        .min_by_key(|((allocated, surplus), (_, wanted))| (allocated + surplus, allocated >= wanted))
-        .unwrap_or(none)
+    let weakest = all.iter().min_by_key(|copies| (copies.living(), copies.is_at_factor())).unwrap_or(&none);
+    // The loss of any one shard loses the root, unless it is lost already.
+    let exposed = || all.iter().filter(|copies| !copies.fatal_losses.is_empty() && weakest.living() > 0);
+    let fatal_losses = BTreeSet::from_iter(exposed().flat_map(|copies| copies.fatal_losses.iter().copied()));
+    Copies {
+        fatal_losses: Vec::from_iter(fatal_losses),
+        asks_for_one_site: exposed().all(|copies| copies.asks_for_one_site),
+        ..weakest.clone()
+    }
 }
 
 /// Content has the copies of its better form, and is at its factor once both forms are.
-fn in_both_forms(one: Copies, other: Copies) -> Copies {
-    let forms = [one, other];
-    let living = forms.iter().map(|((allocated, surplus), _)| allocated + surplus).max().unwrap_or(0);
-    let minimum = forms.iter().map(|(_, (minimum, _))| *minimum).max().unwrap_or(0);
-    let is_at_factor = forms.iter().all(|((allocated, _), (_, wanted))| allocated >= wanted);
-    ((living, 0), (minimum, living + usize::from(!is_at_factor)))
+fn in_both_forms(one: &Copies, other: &Copies) -> Copies {
+    let living = one.living().max(other.living());
+    let is_at_factor = one.is_at_factor() && other.is_at_factor();
+    let is_fatal =
+        |loss: &usize| [one, other].iter().all(|form| form.living() == 0 || form.fatal_losses.contains(loss));
+    let fatal_losses =
+        BTreeSet::from_iter(one.fatal_losses.iter().chain(&other.fatal_losses).copied().filter(is_fatal));
+    Copies {
+        allocated: living,
+        surplus: 0,
+        min: one.min.max(other.min),
+        wanted: living + usize::from(!is_at_factor),
+        fatal_losses: Vec::from_iter(fatal_losses),
+        asks_for_one_site: one.asks_for_one_site && other.asks_for_one_site,
+    }
 }
 
 fn failed_split(record: &Record) -> Option<Problem> {

@@ -3,12 +3,33 @@
 use super::RepairService;
 use crate::roster::inventory_query::{InventoryQuery, Root};
 use cluster_core::{
-    PeerId, PinDepth,
+    Cid, PeerId, PinDepth,
     placement::{PeerSpace, PeerSpaces},
     planner::PinCopies,
-    ports::content::SMALL_PIN,
+    ports::content::{LongCid, Priority, SMALL_PIN},
 };
-use futures_util::future::join_all;
+use cluster_unixfs::{Walk, cid_format::lengthen};
+use futures_util::{StreamExt, future::join_all, stream};
+use std::{collections::VecDeque, time::Duration};
+use tokio::time::timeout;
+
+/// The number of blocks in a sample.
+const SAMPLE: usize = 32;
+
+/// So many blocks of a pin are read for its sample at most, and for so long.
+const MAX_READS: usize = 6;
+const SAMPLE_LIMIT: Duration = Duration::from_secs(2);
+
+const SAMPLED_AT_ONCE: usize = 16;
+const LOCATED_AT_ONCE: usize = 1024;
+
+fn is_measurable(found: &PinCopies) -> bool {
+    found.size > SMALL_PIN && found.pin.depth != PinDepth::DIRECT && found.has_source()
+}
+
+fn sample_rank(cid: &LongCid) -> u64 {
+    u64::from_be_bytes(cid.hash().digest().last_chunk().copied().unwrap_or_default())
+}
 
 impl RepairService {
     /// Fills in [`PinCopies::unshared`] where a decision may depend on it. `giver` is set in a rebalance.
@@ -24,6 +45,7 @@ impl RepairService {
                 surveyed[place].unshared.insert(giver, bytes);
             }
         }
+        self.compare_samples(surveyed, spaces).await;
         let pins = &*surveyed;
         let ask = async |peer: PeerId, space: &PeerSpace| {
             let matters = |found: &PinCopies| {
@@ -40,6 +62,67 @@ impl RepairService {
         }
     }
 
+    /// Finds the peers that have most blocks of a pin, by a few of them. Measuring each pin on each peer would take too long.
+    async fn compare_samples(&self, surveyed: &mut [PinCopies], spaces: &PeerSpaces) {
+        let shares_blocks = |peer: &PeerId| spaces.peers.get(peer).is_some_and(|space| space.shares_blocks);
+        let may_share = |found: &&mut PinCopies| is_measurable(found) && found.sources().any(shares_blocks);
+        let sharing = Vec::from_iter(surveyed.iter_mut().filter(may_share));
+        let roots = Vec::from_iter(sharing.iter().map(|found| found.pin.cid));
+        let samples: Vec<_> = stream::iter(roots)
+            .map(|root| self.sample_blocks(root))
+            .buffered(SAMPLED_AT_ONCE)
+            .collect()
+            .await;
+        let mut holders = Vec::new();
+        for blocks in samples.concat().chunks(LOCATED_AT_ONCE) {
+            holders.extend(self.sharding.locate(blocks).await);
+        }
+        let mut holders = holders.into_iter();
+        for (found, sample) in sharing.into_iter().zip(samples) {
+            found.sample = sample.iter().map(sample_rank).collect();
+            let stored_on = Vec::from_iter(holders.by_ref().take(sample.len()).flatten());
+            for peer in
+                spaces.peers.keys().filter(|peer| !found.pin.allocations.contains(peer)).collect::<Vec<_>>()
+            {
+                found.note_shared(*peer, stored_on.iter().filter(|holder| *holder == peer).count());
+            }
+        }
+    }
+
+    /// Picks blocks from the upper levels of a DAG. Those with the lowest hashes are the same for most of its versions.
+    async fn sample_blocks(&self, root: Cid) -> Vec<LongCid> {
+        let root = lengthen(&root);
+        let session = self.sharding.content.session(Some(root)).background(Priority::Repair);
+        let mut frontier = VecDeque::from([root]);
+        let mut leaves = Vec::new();
+        let read = async {
+            for _ in 0..MAX_READS {
+                if frontier.len() >= 2 * SAMPLE {
+                    break;
+                }
+                let Some(cid) = frontier.pop_front() else { break };
+                let mut walk = Walk::new(cid, true);
+                walk.next();
+                if walk.needs_bytes_of(&cid)
+                    && let Ok(block) = session.get(cid).await
+                {
+                    _ = walk.follow(&cid, &block);
+                }
+                if walk.ahead().len() == 0 {
+                    leaves.push(cid);
+                }
+                frontier.extend(walk.ahead());
+            }
+        };
+        // What has been read by then is a sample too.
+        _ = timeout(SAMPLE_LIMIT, read).await;
+        leaves.extend(frontier);
+        leaves.sort_by_key(sample_rank);
+        leaves.dedup();
+        leaves.truncate(SAMPLE);
+        leaves
+    }
+
     /// Returns the answers of `peer`, each with the place of its pin. A Go peer has none.
     async fn measure_on(
         &self,
@@ -51,11 +134,7 @@ impl RepairService {
         let mut places = Vec::new();
         let mut roots = Vec::new();
         for (place, found) in surveyed.iter().enumerate() {
-            if found.size > SMALL_PIN
-                && found.pin.depth != PinDepth::DIRECT
-                && found.has_source()
-                && matters(found)
-            {
+            if is_measurable(found) && matters(found) {
                 places.push(place);
                 roots.push(Root::of(&found.pin));
             }

@@ -1,17 +1,19 @@
 //! The part of `health content` that the pinset does not show (reference/copies.md#what-one-peer-alone-can-hold).
 
-use super::RepairService;
+use super::{RepairService, live_copies::Living};
 use crate::membership::inventory::{Exposure, KuboCopies, LocalState, LocalStates, is_in_pinset};
 use cluster_core::{
     PeerId,
+    claims::Owner,
     inventory::StateKind,
     peer_state::IpfsHealth,
+    pinset::holder_sets::HolderSet,
+    planner::Copies,
     ports::{
         cluster_api::ApiError,
         files_api::FilesApi,
         repair_api::{ContentHealth, Problem},
     },
-    tables::Tenants,
 };
 
 /// How many fresh MFS roots are named. All are counted.
@@ -20,8 +22,8 @@ const NAMED: usize = 20;
 /// What the inventories add to the count of the pins.
 #[derive(Default)]
 pub(super) struct StateHealth {
-    /// The minimum of copies of each MFS root that has no pin yet.
-    unpinned_roots: Vec<usize>,
+    /// For each MFS root that has no pin yet, the peer that has it and the factor that it needs.
+    unpinned_roots: Vec<HolderSet>,
     exposures: Vec<Exposure>,
     problems: Vec<Problem>,
     silent_state: Option<String>,
@@ -106,10 +108,18 @@ impl RepairService {
             for root in &state.fresh_roots {
                 let is_pinned = is_in_pinset(&self.pinset, &root.cid).await?;
                 if !is_pinned {
-                    let tenant = root.tenant().and_then(|owner| self.roster.rows().get::<Tenants>(&owner));
-                    health
-                        .unpinned_roots
-                        .push(tenant.unwrap_or_default().factors(self.roster.default_replication()).needed());
+                    let owner = root.tenant().unwrap_or(Owner::Operator);
+                    let policies = self.roster.policies();
+                    let min = self
+                        .roster
+                        .default_factors(&owner, policies.default.as_deref().unwrap_or_default())
+                        .needed();
+                    health.unpinned_roots.push(HolderSet {
+                        peers: vec![*peer],
+                        min,
+                        max: min,
+                        ..HolderSet::default()
+                    });
                 }
                 if (!is_pinned || root.problem.is_some()) && health.problems.len() < NAMED {
                     health.problems.push(Problem::general(root.describe(&self.roster.name_of(peer))));
@@ -147,9 +157,10 @@ impl RepairService {
 }
 
 impl StateHealth {
-    pub(super) fn add_to(self, health: &mut ContentHealth) {
-        for min in self.unpinned_roots {
-            health.census.count(1, (1, 0), (min, min));
+    pub(super) fn add_to(self, health: &mut ContentHealth, living: &Living) {
+        for set in self.unpinned_roots {
+            // Its peer has just reported it.
+            health.census.count(1, &Copies { allocated: 1, ..living.judge(&set, &[], &[]) });
         }
         health.problems.extend(self.problems);
         health.silent_state = self.silent_state;

@@ -147,6 +147,8 @@ impl RepairService {
             daemons: counted.map(|peer| (*peer, self.daemon_of(peer))).collect(),
             hold_all: answers.keys().copied().filter(|peer| roster.holds_all(peer)).collect(),
             presumed: Vec::new(),
+            losses: Vec::new(),
+            layout: roster.layout_of(situation.peers.keys().chain(&roster.possible_holders())),
         };
         // Which pins these lack is not known yet.
         let is_incomplete =
@@ -182,6 +184,7 @@ impl RepairService {
                 capacity: repo.storage_max,
                 free: repo.storage_max.saturating_sub(repo.repo_size),
                 held: holdings.as_ref().map(Holdings::stored_bytes),
+                shares_blocks: holdings.as_ref().is_some_and(|holdings| holdings.bytes > repo.repo_size),
                 is_measuring: holdings
                     .as_ref()
                     .is_some_and(|holdings| holdings.unmeasured * 200 > holdings.pinned),
@@ -196,7 +199,7 @@ impl RepairService {
         };
         PeerSpaces {
             peers: answers.iter().map(space).collect(),
-            tags: self.roster.tags_of(situation.peers.keys()),
+            layout: self.roster.layout_of(situation.peers.keys()),
         }
     }
 
@@ -241,12 +244,7 @@ impl RepairService {
 
     /// Asks the running holders of `pins` about their copies, with one call to each.
     pub(super) async fn ask_holders(&self, pins: Vec<Pin>, situation: &Situation) -> Vec<PinCopies> {
-        let mut surveyed = Vec::from_iter(pins.into_iter().map(|pin| PinCopies {
-            pin,
-            copies: BTreeMap::new(),
-            size: 0,
-            unshared: BTreeMap::new(),
-        }));
+        let mut surveyed = Vec::from_iter(pins.into_iter().map(PinCopies::new));
         let up = situation.peers.iter().filter(|(_, seen)| seen.state.is_up()).map(|(peer, _)| *peer);
         let asked = up.map(|peer| {
             let held = surveyed.iter().enumerate().filter(|(_, found)| found.pin.allocations.contains(&peer));

@@ -2,10 +2,11 @@
 //! allocated.
 
 use super::InformersDeps;
+use crate::roster::ping_value::DEFAULT_TAGS;
 use crate::{PingValue, pinset_reader::pages::read_store};
 use cluster_core::{
     metric::DiskMetric,
-    metric::{FREE_SPACE, PING, REPO_SIZE},
+    metric::{FREE_SPACE, PING, REPO_SIZE, TAG_PREFIX},
     pinset::{
         TrackedState, TrackerRow,
         counters::{Counter, Counters},
@@ -14,7 +15,7 @@ use cluster_core::{
     ports::{Datastore, cluster_api::ApiError, datastore::StoreError, ipfs_connector::RepoStat},
     tracker::InFlight,
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// Lower bound on the interval between measurements, regardless of the configuration.
 const SHORTEST_DELAY: Duration = Duration::from_millis(50);
@@ -50,7 +51,7 @@ pub struct PinqueueInformer {
 
 /// A metric of this peer, with its settings.
 pub(super) enum Gauge<'a> {
-    Ping { peername: &'a str, interval: Duration },
+    Ping { peername: &'a str, tags: Option<&'a TagsInformer>, interval: Duration },
     Disk(&'a DiskInformer),
     Tags(&'a TagsInformer),
     Pinqueue(&'a PinqueueInformer),
@@ -94,20 +95,25 @@ impl Gauge<'_> {
         informers: &super::Informers,
     ) -> Result<Vec<Reading>, ApiError> {
         Ok(match self {
-            Self::Ping { peername, .. } => {
+            Self::Ping { peername, tags, .. } => {
+                let report = informers.own_report().map(|mut report| {
+                    report.ping_lifetime = u64::try_from(self.ttl().as_millis()).ok();
+                    report
+                });
+                let tags = Arc::new(tags.map(|informer| informer.tags.clone()).unwrap_or_default());
                 let value = PingValue {
-                    report: informers.own_report().map(|mut report| {
-                        report.ping_lifetime = u64::try_from(self.ttl().as_millis()).ok();
-                        report
-                    }),
+                    report,
+                    tags: (report.is_some() && tags != *DEFAULT_TAGS).then_some(tags),
                     ..PingValue::new(peername, (*deps.watch.last()).as_ref())
                 }
                 .encode();
                 vec![Reading { name: PING.to_owned(), value, weight: 0, partitionable: false }]
             }
-            Self::Disk(disk) => disk_reading(disk.metric, informers.budget.cap(deps.ipfs.repo_stat().await?))
-                .into_iter()
-                .collect(),
+            Self::Disk(disk) => {
+                let repo = deps.ipfs.repo_stat().await?;
+                informers.growth.note(repo.repo_size);
+                disk_reading(disk.metric, informers.budget.cap(repo)).into_iter().collect()
+            }
             Self::Tags(tags) => tags.tags.iter().map(tag).collect(),
             Self::Pinqueue(queue) => {
                 let in_flight = deps.in_flight.clone();
@@ -143,7 +149,7 @@ impl PinqueueInformer {
 }
 
 fn tag((name, value): (&String, &String)) -> Reading {
-    Reading { name: format!("tag:{name}"), value: value.clone(), weight: 0, partitionable: true }
+    Reading { name: format!("{TAG_PREFIX}{name}"), value: value.clone(), weight: 0, partitionable: true }
 }
 
 /// Counts the queued pins, excluding pins in progress, which the store also records as *queued*.

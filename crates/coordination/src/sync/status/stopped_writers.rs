@@ -101,9 +101,7 @@ impl SyncStatus {
     pub(crate) fn familiar_writers(&self) -> Vec<PeerId> {
         let roster = &self.roster;
         let mut writers = self.state.touch.lock().writers();
-        writers.retain(|peer| {
-            self.tables.trust.is_familiar(peer) && !roster.is_visitor(peer)
-        });
+        writers.retain(|peer| self.tables.trust.is_familiar(peer) && !roster.is_visitor(peer));
         writers
     }
 
@@ -115,9 +113,11 @@ impl SyncStatus {
         let mut named =
             BTreeSet::from_iter(answers.values().flat_map(|answer| parse_ids(&answer.familiar_writers)));
         for (writer, farewell) in &self.state.farewells.lock().by_writer {
-    // This peer may have learned only since then that the writer is none.
-    if self.roster.is_writer(writer) && !self.roster.is_shut_out(writer) { named.extend(&farewell.familiar_writers); }
-}
+            // This peer may have learned only since then that the writer is none.
+            if self.roster.is_writer(writer) && !self.roster.is_shut_out(writer) {
+                named.extend(&farewell.familiar_writers);
+            }
+        }
         named.retain(|peer| self.may_be_other_writer(peer));
         named
     }

@@ -89,8 +89,10 @@ impl SyncStatus {
             .trust
             .note_met(writers.iter().filter(|(_, is_present)| **is_present).map(|(writer, _)| *writer));
         // The rows that have brought this peer back in touch may be newer than `writers`.
-let still_counts = |peer: &PeerId| self.roster.is_writer(peer) && !self.roster.is_shut_out(peer);
-self.tables.trust.note_contact(is_in_touch, Vec::from_iter(writers.keys().copied().filter(still_counts)));
+        let still_counts = |peer: &PeerId| self.roster.is_writer(peer) && !self.roster.is_shut_out(peer);
+        self.tables
+            .trust
+            .note_contact(is_in_touch, Vec::from_iter(writers.keys().copied().filter(still_counts)));
     }
 
     async fn look(&self, arrival: &mut Arrival) {

@@ -4,8 +4,9 @@ use crate::{
     planner::{
         CopyState, Obstacle, PinCopies,
         liveness::{Liveness, LivenessOfPeers},
-        step::{Rule, Step},
+        step::{Context, Step},
     },
+    policy::Policy,
 };
 use rand::{RngExt, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
@@ -18,15 +19,17 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Makes one peer for each of `places`, such as `"east/rack1"`. The earlier ones are emptier.
+    /// Makes one peer for each of `places`, such as `"east/rack1"`. The earlier ones are emptier. The policy `p` allows only `eu`.
     fn new(places: &[impl AsRef<str>]) -> (Self, Vec<PeerId>) {
-        let peers = Vec::from_iter(places.iter().map(|_| PeerId::random()));
+        let only = vec!["group=eu".parse().unwrap()];
+        let (peers, layout) = placement::tests::layout(places, Policy { only, ..Policy::default() });
         let space = |(peer, used): (&PeerId, u64)| {
             let space = PeerSpace {
                 daemon: *peer,
                 capacity: 1000,
                 free: 1000 - used,
                 held: Some(used),
+                shares_blocks: false,
                 is_measuring: false,
                 fetches_outside: false,
                 takes_pins: true,
@@ -35,11 +38,7 @@ impl Cluster {
             };
             (*peer, space)
         };
-        let values = places.iter().map(|place| place.as_ref().split('/').map(str::to_owned).collect());
-        let spaces = PeerSpaces {
-            peers: peers.iter().zip(0..).map(space).collect(),
-            tags: peers.iter().copied().zip(values).collect(),
-        };
+        let spaces = PeerSpaces { peers: peers.iter().zip(0..).map(space).collect(), layout };
         let liveness = LivenessOfPeers(peers.iter().map(|peer| (*peer, Liveness::Staying)).collect());
         (Self { spaces, liveness, pin: Pin::new(Cid::default()) }, peers)
     }
@@ -56,8 +55,8 @@ impl Cluster {
     fn step(&self, pin: &Pin) -> Step {
         let running = pin.allocations.iter().filter(|peer| self.liveness.of(peer).is_up());
         let copies = running.map(|peer| (*peer, CopyState::Complete)).collect();
-        let found = PinCopies { pin: pin.clone(), copies, size: 1, unshared: Default::default() };
-        Rule { liveness: &self.liveness, spaces: &self.spaces, heals: true, is_moving: false }
+        let found = PinCopies { copies, size: 1, ..PinCopies::new(pin.clone()) };
+        Context { liveness: &self.liveness, spaces: &self.spaces, heals: true, is_moving: false }
             .next_step(&found)
     }
 
@@ -77,7 +76,11 @@ impl Cluster {
 
     /// Tries each peer that has no copy as the one further holder.
     fn best_spread(&self, staying: &[PeerId], takers: &[PeerId]) -> Spread {
-        takers.iter().map(|taker| self.spaces.tags.spread(&[staying, &[*taker]].concat())).max().unwrap()
+        takers
+            .iter()
+            .map(|taker| self.spaces.layout.rule("").tags.spread(&[staying, &[*taker]].concat()))
+            .max()
+            .unwrap()
     }
 }
 
@@ -107,6 +110,18 @@ fn a_drain_goes_to_a_named_peer_and_waits_for_it() {
 }
 
 #[test]
+fn a_forbidden_copy_moves_and_stays_only_while_it_is_needed() {
+    let (mut cluster, p) = Cluster::new(&["us", "us", "eu", "eu"]);
+    cluster.pin_on(&p[1..3], 2);
+    cluster.pin.options.set_policy("p");
+    assert_eq!(cluster.settled(), p[2..]);
+    cluster.set(p[3], Liveness::Lost);
+    assert_eq!(cluster.step(&cluster.pin), Step::Stuck(Obstacle::NoAllowedPeer));
+    cluster.pin_on(&p[1..3], 1);
+    assert_eq!(cluster.settled(), [p[2]]);
+}
+
+#[test]
 fn a_drain_a_removal_and_healing_reach_the_best_spread() {
     for seed in 0..500 {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
@@ -123,11 +138,16 @@ fn a_drain_a_removal_and_healing_reach_the_best_spread() {
 
         for fate in [Liveness::Leaving { is_up: true }, Liveness::Lost] {
             cluster.set(*gone, fate);
-            assert_eq!(cluster.spaces.tags.spread(&cluster.settled()), best, "seed {seed}, {fate:?}");
+            assert_eq!(
+                cluster.spaces.layout.rule("").tags.spread(&cluster.settled()),
+                best,
+                "seed {seed}, {fate:?}"
+            );
         }
-        let tags = &cluster.spaces.tags;
+        let rule = cluster.spaces.layout.rule("");
+        let tags = &rule.tags;
         let candidates =
-            placement::order(peers[1..].to_vec(), tags, Occasion { staying, ..Occasion::default() });
+            placement::order(peers[1..].to_vec(), &rule, Occasion { staying, ..Occasion::default() });
         let policy = cluster.pin.options.replication.policy().unwrap();
         let after_removal = placement::allocate_after_removal(policy, staying, &candidates, tags).unwrap();
         assert_eq!(tags.spread(&after_removal), best, "seed {seed}, removal");

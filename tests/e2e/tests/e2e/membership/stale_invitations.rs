@@ -75,17 +75,18 @@ fn nobody_whom_a_removed_writer_has_let_in_can_read_a_later_backup() {
     rotating.peer.stop().and_then(|()| behind.peer.start()).and_then(|()| removed.peer.start()).unwrap();
 
     let first = join(removed, "first", &removed.ctl(&["peers", "invite"]).unwrap());
-let second = join(removed, "second", &ctl(&first, &["peers", "invite"]).ok());
-behind.until("it has both vouchers", || Ok(behind.rest_text("/trust")?.contains(second.id()))).unwrap();
-removed.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
-add_reaches(rotating, behind);
-for peer in [&*rotating, &*behind] {
-    script(peer, "ctl backup later || [ $? = 4 ]").ok();
-    for planted in [&first, &second] {
-        let identity = planted.base().join("identity.json");
-        script(peer, &format!("ctl backup verify --identity {} later", identity.display())).fails_with("decrypt");
+    let second = join(removed, "second", &ctl(&first, &["peers", "invite"]).ok());
+    behind.until("it has both vouchers", || Ok(behind.rest_text("/trust")?.contains(second.id()))).unwrap();
+    removed.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
+    add_reaches(rotating, behind);
+    for peer in [&*rotating, &*behind] {
+        script(peer, "ctl backup later || [ $? = 4 ]").ok();
+        for planted in [&first, &second] {
+            let identity = planted.base().join("identity.json");
+            script(peer, &format!("ctl backup verify --identity {} later", identity.display()))
+                .fails_with("decrypt");
+        }
     }
-}
-let recipients = script(rotating, "ctl secret rotate --force").ok();
-assert!(!recipients.contains(first.id()) && !recipients.contains(second.id()), "{recipients}");
+    let recipients = script(rotating, "ctl secret rotate --force").ok();
+    assert!(!recipients.contains(first.id()) && !recipients.contains(second.id()), "{recipients}");
 }

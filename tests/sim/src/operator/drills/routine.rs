@@ -82,7 +82,9 @@ async fn checked_backup(machine: &Machine, archive: &Archive) -> Result<Option<V
 }
 
 async fn says_safe(world: &World, machine: &Machine) -> bool {
-    let Some(Ok(health)) = machine.command(async |peer| peer.repairs()?.content_health().await).await else {
+    let Some(Ok(health)) =
+        machine.command(async |peer| peer.repairs()?.content_health(Vec::new()).await).await
+    else {
         return false;
     };
     world.say(format_args!("  health on {machine}: {:?}, {:?}", health.doubt, health.problems));

@@ -54,7 +54,8 @@ pub(super) async fn believe_health(world: &Arc<World>, ledger: &mut Ledger) -> O
     machine.state.lock().stage = Stage::Member;
     for _ in 0..4 {
         let judge = world.writer()?;
-        let health = judge.command(async |peer| peer.repairs()?.content_health().await).await?.ok()?;
+        let health =
+            judge.command(async |peer| peer.repairs()?.content_health(Vec::new()).await).await?.ok()?;
         world.say(format_args!("  {judge}: {:?}, {:?}", health.doubt, health.census));
         if health.doubt.or(health.silent_state).is_none()
             && health.census.below_minimum == 0

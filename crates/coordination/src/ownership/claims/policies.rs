@@ -1,0 +1,109 @@
+//! Keeps claims to their policies. All claims on a CID share its copies, so these follow the policies of all.
+
+use super::{ClaimService, unless_outdated};
+use cluster_core::{
+    Pin, PinOptions,
+    claims::{Action, Admission, Claim, Owner},
+    ports::{
+        cluster_api::ApiError,
+        consensus::{Operation, OperationKind, Precondition},
+    },
+};
+
+impl ClaimService {
+    /// Gives `operation` the peers from which the derived pin gets further holders.
+    pub(super) async fn add_candidates(&self, operation: &mut Operation) -> Result<(), ApiError> {
+        let roster = &self.roster;
+        // Otherwise each claim saves a read of the store.
+        let holders_matter = !roster.layout_of(&roster.running()).is_uniform();
+        let current = if holders_matter { self.pinset.pin_of(operation.kind.key()).await? } else { None };
+        let current = current.map(|(pin, _)| pin);
+        let mut shared = PinOptions::default();
+        current.iter().chain(operation.kind.pin()).for_each(|pin| shared.add_policies_of(&pin.options));
+        let policy = shared.policy();
+
+        // These may be the holders of an earlier version, or of a removed pin.
+        operation.ranked_candidates.retain(|peer| roster.is_allowed(peer, policy));
+        if let OperationKind::Claim(change) = &mut operation.kind
+            && let Action::Put { claim, .. } = &mut change.action
+        {
+            claim.pin.allocations.retain(|peer| roster.is_allowed(peer, policy));
+        }
+        let chosen = current.iter().chain(operation.kind.pin()).flat_map(|pin| &pin.allocations);
+        let staying = Vec::from_iter(chosen.chain(&operation.ranked_candidates).copied());
+        operation.ranked_candidates.extend(roster.candidates_for_claim(policy, &staying));
+        Ok(())
+    }
+
+    /// Applies the policy to a `pin` that `owner` asks for. The holders that come with it may be from before that.
+    pub(super) async fn apply_policy(&self, owner: &Owner, pin: &mut Pin) -> Result<(), ApiError> {
+        if self.roster.policies().by_name.is_empty() && pin.options.policy_entry().is_none() {
+            return Ok(());
+        }
+        let stored = self.pinset.pin_of(pin.key()).await?.map(|(pin, _)| pin);
+        let is_shared = stored.as_ref().is_some_and(|stored| stored.is_claimed || !owner.is_operator());
+        let earlier = match is_shared {
+            true => self.pinset.requested_by(owner.clone(), pin.key()).await?.map(|(own, _)| own),
+            false => stored.clone(),
+        };
+        let asked = pin.options.replication;
+        self.roster.apply_policy(owner, &mut pin.options, earlier.as_ref())?;
+        if earlier.is_some() && asked.or(pin.options.replication) != pin.options.replication {
+            pin.allocations.clear();
+        }
+        // The planner moves the copies that exist, and drops none before the new ones are there.
+        let holds = |peer: &_| stored.as_ref().is_some_and(|stored| stored.allocations.contains(peer));
+        let policy = pin.options.policy();
+        pin.allocations.retain(|peer| holds(peer) || self.roster.is_allowed(peer, policy));
+        if is_shared && owner.is_operator() {
+            self.check_beside_other_claims(&self.draft(owner, pin.clone())).await?;
+        }
+        Ok(())
+    }
+
+    /// Fails if `claim` and another one on its CID cannot both be served: one asks for every peer, and the other rules some out.
+    pub(super) async fn check_beside_other_claims(&self, claim: &Claim) -> Result<(), ApiError> {
+        let policies = self.roster.policies();
+        let is_restricted = |pin: &Pin| policies.restrict(pin.options.policy());
+        // A tenant has not chosen its policy, and adds no copy to a pin that is on every peer already.
+        let is_operators_wish =
+            !matches!(claim.owner, Owner::Tenant(_)) || claim.owner.shard_record().is_some();
+        let may_conflict = claim.pin.is_everywhere() || (is_operators_wish && is_restricted(&claim.pin));
+        if policies.by_name.is_empty() || !may_conflict {
+            return Ok(());
+        }
+        let mut others = self.pinset.claims_on(claim.pin.key(), None).await?;
+        others
+            .retain(|other| other.is_live() && (other.owner != claim.owner || other.source != claim.source));
+        let plain = self
+            .pinset
+            .pin_of(claim.pin.key())
+            .await?
+            .filter(|(pin, _)| !pin.is_claimed && !claim.is_operators_pin());
+        let mut pins = others.iter().map(|other| &other.pin).chain(plain.iter().map(|(pin, _)| pin));
+        let cause = match claim.pin.is_everywhere() {
+            true if pins.any(is_restricted) => {
+                "the same content is kept with a policy that rules out some peers: give a number of copies"
+            }
+            false if pins.any(Pin::is_everywhere) => {
+                "the same content is kept on every peer for a tenant, a name or another pin: lower that replication first"
+            }
+            _ => return Ok(()),
+        };
+        Err(ApiError::Impossible { what: "follow the policy", cause: cause.to_owned() })
+    }
+
+    /// Gives a stored claim the policy in `options`, and the factors that go with that.
+    pub(crate) async fn set_policy(&self, mut claim: Claim, options: &PinOptions) -> Result<(), ApiError> {
+        let before = claim.pin.options.clone();
+        let precondition = Precondition::IfMatch(claim.etag());
+        claim.pin.options.set_policy(options.policy_entry().unwrap_or_default());
+        if !options.policy().is_empty() {
+            claim.pin.options.replication = options.replication;
+        }
+        if claim.pin.options == before {
+            return Ok(());
+        }
+        unless_outdated(self.put(claim, Admission::Admitted, precondition).await)
+    }
+}
