@@ -50,6 +50,20 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} pins have no living copy: cluster-ctl pin ls --health no-copy"}
 
+      - alert: ClusterContentAgainstPolicy
+        # Adapt the time: after a change of a policy, its pins count until they have moved.
+        expr: max by (job) (ipfscluster_content_pins_against_policy) > 0
+        for: 1h
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} pins break their policy: cluster-ctl pin ls --health against-policy"}
+
+      - alert: ClusterContentAtOneSite
+        # Adapt the time: it should be longer than repin_grace_period and the moves after an outage.
+        expr: max by (job) (ipfscluster_content_pins_lost_with_a_site) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations: {summary: "the loss of one site would cost {{ $value }} pins: cluster-ctl health content"}
+
       - alert: ClusterPinErrors
         expr: ipfscluster_pins_pin_error > 0
         for: 1h

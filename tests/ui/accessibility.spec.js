@@ -43,6 +43,7 @@ test("every view passes axe and fits the window, in light and dark, wide and on 
   const views = [
     ["", "Newest pins"],
     ["peers", "alpha", "Invite a peer"],
+    ["peers", "A policy keeps", "Create a policy"],
     ["pins", "1 of 1", "Pin a CID"],
     [`pins/${cid}`, "History"],
     ["pins/removed", "gone"],

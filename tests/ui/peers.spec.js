@@ -114,3 +114,39 @@ test("shows what a follower holds, and its spot check", async ({ page, peer, clu
   await expect(row(page, "volunteer")).toContainText(/8 pins \(100 %\).*Passed/);
   await expect(page.getByText("it may fetch it from elsewhere")).toBeVisible();
 });
+
+test("groups peers by site, tries the loss of one, and manages a policy", async ({ page, peer, cluster }) => {
+  await cluster.grow("beta", undefined, { CLUSTER_TAGS_TAGS: "group:west,disk:ssd" });
+  await peer.add("twice", { replication: "2" });
+  await signIn(page, peer, "peers");
+  const west = page.getByRole("region", { name: "Site west" });
+  const dialog = page.getByRole("dialog");
+  await expect(west).toContainText(/beta.*disk=ssd/);
+  await expect(west).not.toContainText("alpha");
+  await west.getByRole("button", { name: "Try its loss" }).click();
+  await expect(dialog).toContainText("Every pin would keep a copy.");
+  await button(page, "Done").click();
+
+  await button(page, "Create a policy").click();
+  await page.getByLabel("Name").fill("regional");
+  await page.getByLabel("Minimum copies").fill("2");
+  await page.getByLabel("Only on peers with").fill("group=west");
+  await button(page, "Save").click();
+  await expect(dialog).toContainText("Ruled out: alpha has group=default");
+  await page.getByLabel("Minimum copies").fill("1");
+  await button(page, "Save").click();
+  await button(page, "Make default").click();
+  await expect(row(page, "regional")).toContainText("Default");
+  await peer.add("once");
+  await expect(west.locator('td[data-title="Pins"]')).toHaveText("2");
+  await west.getByRole("button", { name: "Try its loss" }).click();
+  await expect(dialog).toContainText("1 pin would be lost");
+  await button(page, "Done").click();
+
+  await row(page, "regional").getByRole("button", { name: "Edit" }).click();
+  await page.getByLabel("Only on peers with").fill("group=default");
+  await button(page, "Save").click();
+  await expect(dialog).toContainText("This moves 1 pin");
+  await button(page, "Save and move").click();
+  await expect(west.locator('td[data-title="Pins"]')).toHaveText("1");
+});

@@ -3,6 +3,9 @@
 use crate::{PeerId, Pin};
 use std::collections::BTreeMap;
 
+/// Pins that share less than one block in so many may do so by coincidence, as with blocks of zeros.
+const SIGNIFICANT_PART: u64 = 16;
+
 /// How far a peer is with its copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CopyState {
@@ -32,7 +35,7 @@ pub struct PinCopies {
     /// For the peers that share some of its blocks with other pins: the bytes that a new copy would add, or that giving up
     /// the copy would free.
     pub unshared: BTreeMap<PeerId, u64>,
-    /// Hashes of a few of its blocks, if it may share some with other pins. Pins that share most blocks have nearly the same ones.
+    /// Hashes of blocks from the upper levels of its DAG, if it may share some with other pins.
     pub sample: Vec<u64>,
 }
 
@@ -42,10 +45,10 @@ impl PinCopies {
         Self { pin, copies: BTreeMap::new(), size: 0, unshared: BTreeMap::new(), sample: Vec::new() }
     }
 
-    /// Notes that `peer` has, or is getting, so many blocks of the sample. A few may be a coincidence, such as blocks of zeros.
-    pub fn note_shared(&mut self, peer: PeerId, blocks: usize) {
-        let sampled = self.sample.len() as u64;
-        if 2 * blocks as u64 > sampled {
+    /// Notes that `peer` has, or is getting, so many `blocks` out of some that were `sampled`.
+    pub fn note_shared(&mut self, peer: PeerId, blocks: usize, sampled: usize) {
+        let sampled = sampled as u64;
+        if blocks as u64 * SIGNIFICANT_PART > sampled {
             let lacking = self.size / sampled * sampled.saturating_sub(blocks as u64);
             self.unshared.insert(peer, self.size_on(&peer).min(lacking));
         }
@@ -76,8 +79,14 @@ impl PinCopies {
         self.sources().next().is_some()
     }
 
-    /// Lists the peers that would need less than half of the content for a copy.
+    /// Lists the peers that have most of the content. Failing that, those with a good part of it: a small version may have moved first.
     pub(super) fn have_most_blocks(&self) -> Vec<PeerId> {
-        self.unshared.keys().copied().filter(|peer| self.size_on(peer) < self.size / 2).collect()
+        let have_over = |bytes| {
+            Vec::from_iter(
+                self.unshared.keys().copied().filter(|peer| self.size - self.size_on(peer) > bytes),
+            )
+        };
+        let have_half = have_over(self.size / 2);
+        if have_half.is_empty() { have_over(self.size / SIGNIFICANT_PART) } else { have_half }
     }
 }

@@ -17,7 +17,7 @@ use std::{
 /// How long a survey is used while there is work.
 pub(super) const SURVEY_LASTS: Duration = Duration::from_secs(5);
 
-const MAX_INCOMING: usize = 100_000;
+const MAX_INCOMING: usize = 200_000;
 
 /// The copies of one pin that are in flight.
 #[derive(Debug)]
@@ -187,8 +187,11 @@ impl Work {
         for peer in found.sample.iter().filter_map(|block| self.incoming.get(block)).flatten() {
             *blocks_by_peer.entry(*peer).or_default() += 1;
         }
+        let sampled = found.sample.len();
         let mut found = Cow::Borrowed(found);
-        blocks_by_peer.into_iter().for_each(|(peer, blocks)| found.to_mut().note_shared(peer, blocks));
+        blocks_by_peer
+            .into_iter()
+            .for_each(|(peer, blocks)| found.to_mut().note_shared(peer, blocks, sampled));
         found
     }
 

@@ -9,6 +9,7 @@ mod filters;
 mod mirror;
 mod names;
 mod node;
+mod placement;
 mod public;
 mod reachability;
 mod repair;
@@ -34,6 +35,7 @@ fn main() -> Result<ExitCode> {
         "mirror" => println!("{}", mirror::run(&options())),
         "names" => run_selected(names::MEASUREMENTS)?,
         "node" => run_selected(node::MEASUREMENTS)?,
+        "placement" => run_selected(placement::MEASUREMENTS)?,
         "public" => run_selected(public::MEASUREMENTS)?,
         "reachability" => run_selected(reachability::MEASUREMENTS)?,
         "repair" => run_selected(repair::MEASUREMENTS)?,

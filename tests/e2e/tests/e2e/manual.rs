@@ -41,6 +41,7 @@ pages! {
     pinning_service: "docs/guides/pinning-service.md",
     raft: "docs/guides/raft.md",
     shards: "docs/guides/shards.md",
+    sites: "docs/guides/sites.md",
     sizing: "docs/guides/sizing.md",
     troubleshooting: "docs/guides/troubleshooting.md",
     upgrading: "docs/guides/upgrading.md",

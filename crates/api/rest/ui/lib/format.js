@@ -24,7 +24,7 @@ export const withShards = (shards) => (shards ? ` (${count(shards, "shard")})` :
 /** @param {number} value */
 export const copies = (value) => count(value, "copy", "copies");
 
-/** @param {import("./types.js").Pin} pin */
+/** @param {{replication_factor_min: number, replication_factor_max: number}} pin */
 export function factors({ replication_factor_min: min, replication_factor_max: max }) {
   return min < 0 ? "On every peer" : min === max ? `${min}` : `${min} to ${max}`;
 }

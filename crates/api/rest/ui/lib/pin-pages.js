@@ -15,6 +15,7 @@ export const FIGURES = {
   no_copy: "With no copy",
   stuck: "Stuck",
   never_arrived: "Never arrived",
+  misplaced: "Misplaced",
 };
 
 const PAGE_SIZE = 25;

@@ -186,6 +186,33 @@ export interface PeerContent {
   bytes: number;
   capacity: number;
   bytes_after?: number;
+  tags?: Record<string, string>;
+}
+export interface Loss {
+  site?: string;
+  peers: string[];
+  pins: number;
+  single_site_pins: number;
+  bytes: number | null;
+}
+export interface PolicyRules {
+  replication_factor_min: number;
+  replication_factor_max: number;
+  only: string[];
+  not: string[];
+  spread: string[];
+}
+export interface Policy {
+  name: string;
+  rules: PolicyRules;
+  default: boolean;
+  pins: number;
+  peers: string[];
+}
+export interface PolicyChange {
+  pins: number;
+  bytes: number | null;
+  warnings: string[];
 }
 export interface Problem {
   pins: number;
@@ -216,6 +243,11 @@ export interface Health {
   safe: boolean;
   not_known: string | null;
   survives_losses: number | null;
+  survives_site_loss: boolean | null;
+  sites: Loss[];
+  without?: Loss;
+  misplaced: number;
+  against_policy: number;
   at_factor: number;
   below_factor: number;
   below_minimum: number;

@@ -9,6 +9,8 @@ export function judge({
   safe,
   not_known,
   survives_losses,
+  survives_site_loss,
+  against_policy,
   at_factor,
   below_factor,
   below_minimum,
@@ -16,12 +18,14 @@ export function judge({
   no_copy,
   never_arrived,
 }) {
-  if (not_known && !below_minimum)
+  if (not_known && !below_minimum && !against_policy)
     return { tone: "warn", title: "It is not known whether your content is safe", reason: `The cause: ${not_known}.` };
   if (!safe) {
     const reason = below_minimum
       ? `${count(below_minimum, "pin has", "pins have")} fewer living copies than the minimum${no_copy ? `, and ${count(no_copy, "has", "have")} none at all` : ""}. Your own new pins count until their content has arrived.`
-      : "See the problems below.";
+      : against_policy
+        ? `${count(against_policy, "pin is", "pins are")} placed against a policy.`
+        : "See the problems below.";
     return { tone: "bad", title: "Your content is not safe", reason };
   }
   const survives = survives_losses
@@ -50,6 +54,12 @@ export function judge({
       ? "The only pin has all its"
       : `All ${number(at_factor)} pins have all their`;
   const reason = `${whole} copies. ${survives}${awaited}`;
+  if (survives_losses && survives_site_loss === false)
+    return {
+      tone: "warn",
+      title: "One lost site can lose content",
+      reason: `${reason} Peers shows what each site would take with it.`,
+    };
   return survives_losses
     ? { tone: "good", title: "Your content is safe", reason }
     : { tone: "warn", title: "One lost peer can lose content", reason };

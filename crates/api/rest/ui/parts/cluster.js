@@ -17,6 +17,9 @@ export const peerName = ({ peer, peername }) => peername || shortId(peer);
 /** @param {{peer: string, peername: string}} a @param {{peer: string, peername: string}} b */
 export const byName = (a, b) => peerName(a).localeCompare(peerName(b), undefined, { numeric: true });
 
+/** The site is the tag `group`. @param {PeerContent} peer */
+export const siteOf = ({ tags }) => tags?.group ?? "";
+
 /** @param {PeerContent} peer */
 export function peerBadge({ up, draining, retired }) {
   if (retired) return badge({ label: "Retired", tone: "plain" });

@@ -9,7 +9,7 @@ import { linkTo } from "../lib/route.js";
 import { judge } from "../lib/verdict.js";
 import { card, empty, facts, foreign, hint, icon, loaded, pinLink, table, warning, when } from "../parts/basics.js";
 import { CertificateState, isFailing, useCertificates } from "../parts/certificates.js";
-import { byName, fill, peerBadge, peerName, problemList } from "../parts/cluster.js";
+import { byName, fill, peerBadge, peerName, problemList, siteOf } from "../parts/cluster.js";
 import { Action } from "../parts/forms.js";
 import { h } from "../vendor/preact.js";
 import { UploadButton } from "./upload.js";
@@ -43,6 +43,7 @@ function figures(health) {
     ["stuck", "bad"],
     ["never_arrived", "busy"],
   ];
+  if (health.misplaced) all.push(["misplaced", health.against_policy ? "bad" : "warn"]);
   const tiles = all.map(([filter, tone]) =>
     h(
       "div",
@@ -123,6 +124,7 @@ export function Overview() {
         "Peers",
         table(peers, ({ peer }) => peer, {
           Peer: (peer) => h("strong", { class: "name" }, foreign(peerName(peer))),
+          ...(health.sites.length > 0 && { Site: (peer) => foreign(siteOf(peer) || "–") }),
           State: peerBadge,
           Pins: ({ pins }) => number(pins),
           Fill: (peer) => fill(peer),

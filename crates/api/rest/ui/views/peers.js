@@ -5,7 +5,7 @@ import { useApp } from "../lib/context.js";
 import { bytes, copies, number } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { failure, foreign, heading, hint, identifier, loaded, table } from "../parts/basics.js";
-import { byName, fill, peerBadge, peerName } from "../parts/cluster.js";
+import { byName, fill, peerBadge, peerName, siteOf } from "../parts/cluster.js";
 import { Dialog, DialogButton } from "../parts/dialog.js";
 import { Action } from "../parts/forms.js";
 import { useState } from "../vendor/hooks.js";
@@ -13,7 +13,9 @@ import { Fragment, h } from "../vendor/preact.js";
 import { followersCard } from "./followers.js";
 import { networkCard } from "./network.js";
 import { DrainProgress, Invite, Rebalance, StartDrain } from "./peer-dialogs.js";
+import { Policies } from "./policies.js";
 import { Retire } from "./retire.js";
+import { SiteCard } from "./site-loss.js";
 
 /** @import { Followers, Member, Network, PeerContent } from "../lib/types.js" */
 
@@ -46,6 +48,12 @@ function PeerActions({ peer, retire }) {
     }),
     end,
   );
+}
+
+/** @param {PeerContent} peer */
+function otherTags({ tags = {} }) {
+  const others = Object.entries(tags).filter(([key]) => key !== "group");
+  return others.length > 0 && h("p", { class: "muted" }, foreign(others.map((tag) => tag.join("=")).join(" ")));
 }
 
 /** A follower has no figures of the content, and nobody has them of a silent peer without pins. @param {Member} member @returns {PeerContent} */
@@ -96,9 +104,9 @@ export function Peers() {
     : "";
 
   /** @param {PeerContent[]} peers */
-  const show = (peers) => [
+  const peerTable = (peers) =>
     table(peers.toSorted(byName), ({ peer }) => peer, {
-      Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer)],
+      Peer: (peer) => [h("strong", { class: "name" }, foreign(peerName(peer))), identifier(peer.peer), otherTags(peer)],
       State: (peer) => {
         const error = memberOf(peer)?.error || memberOf(peer)?.ipfs?.error;
         // Why a dial has failed takes many lines.
@@ -111,7 +119,18 @@ export function Peers() {
       ...((may("admin") || peers.some(({ draining }) => draining)) && {
         Actions: (peer) => h(PeerActions, { peer, retire: () => setRetiring(peer) }),
       }),
-    }),
+    });
+  const sites = health.data?.sites ?? [];
+  /** @param {PeerContent[]} peers */
+  const bySite = (peers) =>
+    [...Map.groupBy(peers, siteOf)]
+      .sort(([a], [b]) => a.localeCompare(b))
+      .map(([site, members]) =>
+        h(SiteCard, { key: site, site, loss: sites.find((loss) => loss.site === site) }, peerTable(members)),
+      );
+  /** @param {PeerContent[]} peers */
+  const show = (peers) => [
+    sites.length ? bySite(peers) : h("div", { class: "card" }, peerTable(peers)),
     peers.length === 1 &&
       hint("This peer is alone. Invite another machine, so that your content survives the loss of this one."),
     moving && hint(moving),
@@ -121,7 +140,8 @@ export function Peers() {
     null,
     heading("Peers", may("admin") && rebalance, may("admin") && invite),
     failure(health.error ?? members.error),
-    h("div", { class: "card" }, loaded({ data: known }, show)),
+    loaded({ data: known }, show),
+    h(Policies, null),
     followers.data && followersCard(followers.data, health.data?.on_untrusted_peers ?? 0),
     network.data && networkCard(network.data),
     retiring &&

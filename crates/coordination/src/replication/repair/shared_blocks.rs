@@ -13,8 +13,14 @@ use futures_util::{StreamExt, future::join_all, stream};
 use std::{collections::VecDeque, time::Duration};
 use tokio::time::timeout;
 
-/// The number of blocks in a sample.
-const SAMPLE: usize = 32;
+/// The most blocks in a sample, which is compared with those of the moves in flight. A shard has about so many.
+const SAMPLE: usize = 512;
+
+/// The peers are asked for so many of them.
+const LOCATED: usize = 32;
+
+/// A smaller pin is usually one block.
+const LEAST_SAMPLED_SIZE: u64 = 300_000;
 
 /// So many blocks of a pin are read for its sample at most, and for so long.
 const MAX_READS: usize = 6;
@@ -23,8 +29,8 @@ const SAMPLE_LIMIT: Duration = Duration::from_secs(2);
 const SAMPLED_AT_ONCE: usize = 16;
 const LOCATED_AT_ONCE: usize = 1024;
 
-fn is_measurable(found: &PinCopies) -> bool {
-    found.size > SMALL_PIN && found.pin.depth != PinDepth::DIRECT && found.has_source()
+fn is_measurable(found: &PinCopies, least_size: u64) -> bool {
+    found.size > least_size && found.pin.depth != PinDepth::DIRECT && found.has_source()
 }
 
 fn sample_rank(cid: &LongCid) -> u64 {
@@ -65,7 +71,9 @@ impl RepairService {
     /// Finds the peers that have most blocks of a pin, by a few of them. Measuring each pin on each peer would take too long.
     async fn compare_samples(&self, surveyed: &mut [PinCopies], spaces: &PeerSpaces) {
         let shares_blocks = |peer: &PeerId| spaces.peers.get(peer).is_some_and(|space| space.shares_blocks);
-        let may_share = |found: &&mut PinCopies| is_measurable(found) && found.sources().any(shares_blocks);
+        let may_share = |found: &&mut PinCopies| {
+            is_measurable(found, LEAST_SAMPLED_SIZE) && found.sources().any(shares_blocks)
+        };
         let sharing = Vec::from_iter(surveyed.iter_mut().filter(may_share));
         let roots = Vec::from_iter(sharing.iter().map(|found| found.pin.cid));
         let samples: Vec<_> = stream::iter(roots)
@@ -74,22 +82,24 @@ impl RepairService {
             .collect()
             .await;
         let mut holders = Vec::new();
-        for blocks in samples.concat().chunks(LOCATED_AT_ONCE) {
+        let asked = Vec::from_iter(samples.iter().flat_map(|sample| sample.iter().take(LOCATED)).copied());
+        for blocks in asked.chunks(LOCATED_AT_ONCE) {
             holders.extend(self.sharding.locate(blocks).await);
         }
         let mut holders = holders.into_iter();
         for (found, sample) in sharing.into_iter().zip(samples) {
             found.sample = sample.iter().map(sample_rank).collect();
-            let stored_on = Vec::from_iter(holders.by_ref().take(sample.len()).flatten());
+            let located = sample.len().min(LOCATED);
+            let stored_on = Vec::from_iter(holders.by_ref().take(located).flatten());
             for peer in
                 spaces.peers.keys().filter(|peer| !found.pin.allocations.contains(peer)).collect::<Vec<_>>()
             {
-                found.note_shared(*peer, stored_on.iter().filter(|holder| *holder == peer).count());
+                found.note_shared(*peer, stored_on.iter().filter(|holder| *holder == peer).count(), located);
             }
         }
     }
 
-    /// Picks blocks from the upper levels of a DAG. Those with the lowest hashes are the same for most of its versions.
+    /// Picks blocks from the upper levels of a DAG, the lowest hashes first. Those are the same for most of its versions.
     async fn sample_blocks(&self, root: Cid) -> Vec<LongCid> {
         let root = lengthen(&root);
         let session = self.sharding.content.session(Some(root)).background(Priority::Repair);
@@ -97,7 +107,7 @@ impl RepairService {
         let mut leaves = Vec::new();
         let read = async {
             for _ in 0..MAX_READS {
-                if frontier.len() >= 2 * SAMPLE {
+                if frontier.len() >= 2 * LOCATED {
                     break;
                 }
                 let Some(cid) = frontier.pop_front() else { break };
@@ -134,7 +144,7 @@ impl RepairService {
         let mut places = Vec::new();
         let mut roots = Vec::new();
         for (place, found) in surveyed.iter().enumerate() {
-            if is_measurable(found) && matters(found) {
+            if is_measurable(found, SMALL_PIN) && matters(found) {
                 places.push(place);
                 roots.push(Root::of(&found.pin));
             }

@@ -84,7 +84,7 @@ fn nobody_whom_a_removed_writer_has_let_in_can_read_a_later_backup() {
         for planted in [&first, &second] {
             let identity = planted.base().join("identity.json");
             script(peer, &format!("ctl backup verify --identity {} later", identity.display()))
-                .fails_with("decrypt");
+                .fails_with("encrypted to another key");
         }
     }
     let recipients = script(rotating, "ctl secret rotate --force").ok();

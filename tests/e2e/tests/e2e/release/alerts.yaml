@@ -33,6 +33,19 @@ tests:
           - {labels: '{alertname="ClusterPeerSilent"}', value: 1}
           - {labels: '{alertname="ClusterContentNotSafe"}', value: 1}
           - {labels: '{alertname="ClusterContentBelowFactor"}', value: 1}
+  - name: pins that stay where they do not belong, beside a spread that returns in time
+    interval: 1m
+    input_series:
+      - {series: 'ipfscluster_content_pins_against_policy{job="cluster", instance="a"}', values: 1x130}
+      - {series: 'ipfscluster_content_pins_lost_with_a_site{job="cluster", instance="a"}', values: 3x130}
+      - {series: 'ipfscluster_content_pins_lost_with_a_site{job="cluster-2", instance="b"}', values: 3x50 0x80}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 55m, exp_samples: []}
+      - expr: *firing
+        eval_time: 121m
+        exp_samples:
+          - {labels: '{alertname="ClusterContentAgainstPolicy"}', value: 1}
+          - {labels: '{alertname="ClusterContentAtOneSite"}', value: 1}
   - name: content that heals in time
     interval: 1m
     input_series:

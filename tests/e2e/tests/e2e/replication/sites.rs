@@ -6,6 +6,7 @@ use cluster_testkit::{
     cluster::Cluster,
     peer::Holder::{self, Kubo, Node},
 };
+use serde_json::Value;
 use std::fs;
 
 const ENVIRONMENT: [(&str, &str); 5] = [
@@ -116,4 +117,119 @@ fn a_drain_and_a_removal_keep_the_spread_and_prefer_named_peers() {
     first.ctl(&["peers", "rm", id(3)]).unwrap();
     sites.until_at(&spread, ["east", "west"]);
     assert!(sites.holds(4, &spread));
+}
+
+/// Returns whether the peer stores a block with the text that `SECRET_FILES` writes.
+fn stores_secret(sites: &Sites, number: usize) -> bool {
+    script(&sites.cluster.members[number], "grep -rqa 'patient record' peer/blocks").code == 0
+}
+
+const SECRET_FILES: &str = "for name in whole sharded version; do
+    for _ in 1 2 3 4; do echo patient record; head -c 100000 /dev/urandom; done >$name
+done";
+
+#[test]
+fn a_policy_holds_for_uploads_shards_versions_and_drains_until_it_is_changed() {
+    let peers = [("us", Node, "9GB"), ("eu", Node, "1GB"), ("eu", Kubo, "1GB"), ("eu", Node, "1GB")];
+    let sites = Sites::start("crdt", &peers);
+    let first = &sites.cluster.members[0];
+    let run = |commands: &str| script(first, commands);
+    run("ctl policy set mars --replication 2 --only group=mars").fails_with("has group=us");
+    run("ctl policy set eu-only --replication 2 --only group=eu").ok();
+    run(SECRET_FILES).ok();
+    run("ctl add --policy eu-olny whole").fails_with("there is no policy");
+    let whole = run("ctl add -Q --local --wait --policy eu-only whole").ok();
+    let sharded =
+        run("ctl add -Q --wait --policy eu-only --shard --shard-size 150000 --chunker size-50000 sharded")
+            .ok();
+    run("ctl publish --policy eu-only site version; echo more >>version; ctl publish site version").ok();
+    // A script that knows no policies pins again.
+    run(&format!("ctl pin add --wait --name again {whole}")).ok();
+    assert_eq!(run("ctl pin ls --policy eu-only").ok().lines().count(), 4);
+    run("ctl policy rm eu-only").fails_with("pins have it");
+
+    first.ctl(&["peers", "drain", "--wait", sites.cluster.id(1)]).unwrap();
+    run(&format!("ctl peers drain {}", sites.cluster.id(3))).fails_with("412");
+    run(&format!("ctl get -o back {sharded}; cmp back sharded")).ok();
+    assert!(!stores_secret(&sites, 0) && stores_secret(&sites, 3));
+
+    let change = "ctl policy set eu-only --replication 1 --only group=us";
+    run(change).fails_with("add --yes");
+    run(&format!("{change} --yes")).ok();
+    first
+        .until("the pins have moved", || {
+            Ok(run("ctl health content").code == 0 && sites.sites_of(&whole) == ["us"])
+        })
+        .unwrap();
+    assert!(first.stored(&sharded).unwrap() == fs::read(first.path("sharded")).unwrap());
+}
+
+#[test]
+fn the_loss_of_a_site_costs_what_was_foretold() {
+    let mut sites =
+        Sites::start("raft", &[("east", Node, "1GB"), ("west", Node, "1GB"), ("west", Kubo, "1GB")]);
+    let first = &sites.cluster.members[0];
+    let run = |commands: &str| script(first, commands);
+    let json = |command: &str| {
+        serde_json::from_str::<Value>(&run(&format!("ctl --enc json {command}")).out).unwrap()
+    };
+    let spread = sites.add("spread", "");
+    assert!(run("ctl health content").ok().contains("survives the loss of any one site"));
+    run("ctl health content --without group=west").ok();
+    run("ctl health content --without group=wset").fails_with("no peer has the tag");
+
+    run("ctl policy set western --replication 2 --only group=west; ctl config set default_policy=western")
+        .ok();
+    let western = sites.add("western", "");
+    assert_eq!(sites.sites_of(&western), ["west", "west"]);
+    assert_eq!(run("ctl health content --without group=west").code, 3);
+    assert_eq!(json("health content --without group=west")["no_copy"], 1);
+    run(&format!("ctl health content --without group=east --without {}", sites.cluster.id(1))).ok();
+
+    let bytes = &json("totals")["bytes"];
+    let hundreds_of_kb = |value: &Value| value.as_u64().unwrap() / 100_000;
+    let counted = [
+        &bytes["logical"],
+        &bytes["stored"],
+        &bytes["sites"]["east"]["stored"],
+        &bytes["policies"]["western"]["stored"],
+    ];
+    assert_eq!(counted.map(hundreds_of_kb), [6, 12, 3, 6], "{bytes}");
+
+    sites.cluster.members[2].peer.kill().unwrap();
+    let first = &sites.cluster.members[0];
+    first
+        .until("the table shows the dead peer", || {
+            Ok(script(first, "ctl --enc table peers ls | grep 'down  *west'").code == 0)
+        })
+        .unwrap();
+    sites.cluster.members[1].peer.kill().unwrap();
+    let first = &sites.cluster.members[0];
+    assert!(first.stored(&spread).unwrap() == fs::read(first.path("spread")).unwrap());
+    assert!(first.stored(&western).is_err());
+}
+
+#[test]
+fn a_backup_carries_the_policies_and_an_export_only_their_names() {
+    let mut sites = Sites::start("crdt", &[("eu", Node, "1GB")]);
+    let only = &mut sites.cluster.members[0];
+    let setup =
+        "ctl policy set eu-only --replication 1 --only group=eu; ctl config set default_policy=eu-only
+        echo text >file; ctl add --wait file; ctl backup saved";
+    script(only, setup).ok();
+    only.peer.stop().unwrap();
+    script(only, "service state export -f exported; service state cleanup --force; service state import --force exported").ok();
+    only.start_again().unwrap();
+    only.until("health names the policy", || {
+        Ok(script(only, "ctl health content").out.contains("does not exist"))
+    })
+    .unwrap();
+
+    only.peer.stop().unwrap();
+    script(only, "service state restore --force saved").ok();
+    only.start_again().unwrap();
+    assert_eq!(
+        script(only, "ctl policy ls").ok(),
+        "eu-only | --replication 1 --only group=eu | 1 pin | allows 1 peer | DEFAULT"
+    );
 }
