@@ -36,7 +36,7 @@ async fn help_and_version_show_the_name_by_which_the_program_was_called() {
 #[tokio::test]
 async fn every_line_of_commands_is_a_command() {
     let commands = run_as("ipfs-cluster-ctl", "commands").await;
-    assert_eq!(commands.out.lines().count(), 104, "{}", commands.out);
+    assert_eq!(commands.out.lines().count(), 108, "{}", commands.out);
     assert!(commands.out.lines().any(|line| line == "ipfs-cluster-ctl commands"), "{}", commands.out);
     for line in commands.out.lines() {
         let words = line.strip_prefix("ipfs-cluster-ctl ").unwrap();
