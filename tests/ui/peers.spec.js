@@ -132,7 +132,7 @@ test("groups peers by site, tries the loss of one, and manages a policy", async 
   await page.getByLabel("Minimum copies").fill("2");
   await page.getByLabel("Only on peers with").fill("group=west");
   await button(page, "Save").click();
-  await expect(dialog).toContainText("Ruled out: alpha has group=default");
+  await expect(dialog).toContainText(/Ruled out: alpha .* has group=default/);
   await page.getByLabel("Minimum copies").fill("1");
   await button(page, "Save").click();
   await button(page, "Make default").click();

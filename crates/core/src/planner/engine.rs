@@ -5,12 +5,16 @@ use super::{
     Balance, Candidacy, Misplacement, Mover, Obstacle, PageRequest, PinCopies, PlannerConfig, Progress, Role,
     Situation, Source, SpreadScope, Spreading, Swap,
     liveness::FailureDetector,
+    pin_copies::largest_relatives,
     step::{Context, Step},
     sweep::Sweep,
     work::{Move, SURVEY_LASTS, Work},
 };
 use crate::{PeerId, Pin, PinKey, UnixMillis, pinset::holder_sets::HolderSet, placement::PeerSpaces};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The most pins that are read at a time.
 const PAGE: usize = 512;
@@ -236,13 +240,17 @@ impl Planner {
     ) -> (Vec<Repair>, bool) {
         let mut repairs = Vec::new();
         let mut reached = None;
-        let handled = surveyed.iter().take_while(|found| {
-            let found = &*self.work.with_incoming_blocks(found);
-            let is_handled = match self.work.sweep {
-                Some(_) => self.sweep_pin(now, found, &mut repairs),
-                None => self.move_pin(now, found, &mut repairs),
-            };
-            reached = is_handled.then(|| found.pin.key()).or(reached.take());
+        let mut done = BTreeSet::new();
+        let handled = (0..surveyed.len()).zip(largest_relatives(surveyed)).take_while(|(place, relative)| {
+            // The smaller ones then follow it. Alone, two of its parts would not know of each other.
+            let is_handled = [*relative, *place].into_iter().filter(|next| done.insert(*next)).all(|next| {
+                let found = &*self.work.with_incoming_blocks(&surveyed[next]);
+                match self.work.sweep {
+                    Some(_) => self.sweep_pin(now, found, &mut repairs),
+                    None => self.move_pin(now, found, &mut repairs),
+                }
+            });
+            reached = is_handled.then(|| surveyed[*place].pin.key()).or(reached.take());
             is_handled
         });
         let is_whole = handled.count() == surveyed.len();

@@ -90,3 +90,21 @@ impl PinCopies {
         if have_half.is_empty() { have_over(self.size / SIGNIFICANT_PART) } else { have_half }
     }
 }
+
+/// Finds for each pin of a `page` the place of the largest one that shares a block with it. That may be its own.
+pub(super) fn largest_relatives(page: &[PinCopies]) -> Vec<usize> {
+    let mut by_size = Vec::from_iter(page.iter().enumerate());
+    by_size.sort_by_key(|(_, found)| found.size);
+    // Of several pins with a block, the last one stays.
+    let largest_with: BTreeMap<u64, usize> =
+        by_size.iter().flat_map(|(place, found)| found.sample.iter().map(|block| (*block, *place))).collect();
+    let relative = |(place, found): (usize, &PinCopies)| {
+        found
+            .sample
+            .iter()
+            .map(|block| largest_with[block])
+            .max_by_key(|other| page[*other].size)
+            .unwrap_or(place)
+    };
+    page.iter().enumerate().map(relative).collect()
+}
