@@ -105,6 +105,10 @@ impl AddApi for UploadService {
         Box::pin(self.offers.answer(&self.roster, upload, cids, asked))
     }
 
+    fn check_may_store_here(&self, options: &cluster_core::PinOptions) -> Result<(), ApiError> {
+        self.roster.check_may_store_here(options)
+    }
+
     fn starved_for(&self, upload: u64) -> std::time::Duration {
         self.offers.starved_for(upload)
     }

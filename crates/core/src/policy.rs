@@ -152,7 +152,7 @@ impl Policies {
         if !is_inherited && options.replication.or(factors) != factors {
             let name = options.policy();
             return Err(format!(
-                "the policy {name} has the replication {factors}: leave the factors out, or name another policy or \"{NO_POLICY}\""
+                "the policy {name} keeps {factors}: leave the factors out, or name another policy or \"{NO_POLICY}\""
             ));
         }
         options.replication = factors;

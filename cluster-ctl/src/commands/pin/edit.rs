@@ -12,7 +12,7 @@ use crate::{
 use clap::Args;
 use cluster_client::{
     Client, TrackerStatus,
-    api_types::{PinEdit, Timestamp},
+    api_types::{PinEdit, Timestamp, core::policy::POLICY_KEY},
 };
 
 const NOT_OWN: &str =
@@ -115,6 +115,9 @@ async fn edit_options(client: &Client, args: &PinEditArgs) -> Result<PinEdit, Fa
         Some(text) => Some(expire_at(text)?),
     };
     edit.expire_in = args.expire_in.as_deref().and_then(lifetime);
+    if args.remove_metadata.iter().any(|key| key == POLICY_KEY) {
+        return Err(Failure::client("", "a pin keeps its policy unless you name another: use --policy none"));
+    }
     edit.metadata.extend(args.remove_metadata.iter().map(|key| (key.clone(), None)));
     let metadata = args.policy.with_metadata(client, &args.metadata).await?;
     edit.metadata.extend(metadata.into_iter().flatten().map(|(key, value)| (key, Some(value))));

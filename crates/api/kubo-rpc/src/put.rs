@@ -76,6 +76,7 @@ impl Service {
     /// that the content is not garbage-collected before another daemon fetches it.
     pub(crate) fn local_template(&self, head: &Parts) -> Result<PinRequest, ProxyError> {
         let mut template = pins::template(head)?;
+        self.cluster.uploads.check_may_store_here(&template.pin.options)?;
         if template.pin.options.user_allocations.is_empty() && template.by.tenant.is_none() {
             template.pin.options.user_allocations.push(self.peer);
         }

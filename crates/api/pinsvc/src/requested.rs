@@ -66,6 +66,9 @@ impl Requested {
             pin_update: None,
             ..options
         };
+        if pin.options.policy_entry().is_none() {
+            pin.options.set_policy(old.options.policy_entry().unwrap_or_default());
+        }
         pin
     }
 

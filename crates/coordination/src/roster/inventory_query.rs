@@ -148,6 +148,8 @@ pub(crate) struct SizeOfGroup {
     /// Their IDs, sorted; none for the pins on every peer.
     pub(crate) holders: Vec<String>,
     pub(crate) policy: String,
-    /// Their sizes, added up.
+    /// The bytes of their blocks, without those that an earlier group has.
     pub(crate) bytes: u64,
+    /// The bytes of those.
+    pub(crate) shared_bytes: u64,
 }

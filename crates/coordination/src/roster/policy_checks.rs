@@ -2,7 +2,7 @@
 
 use super::Roster;
 use cluster_core::{
-    PeerId, Pin, PinOptions, ReplicationFactors, claims::Owner, placement::Layout,
+    PeerId, Pin, PinOptions, ReplicationFactors, claims::Owner, placement::Layout, policy::Policy,
     ports::cluster_api::ApiError, tables::Tenants,
 };
 
@@ -53,6 +53,38 @@ impl Roster {
         let possible = self.possible_holders();
         let layout = self.layout_of(peers.iter().chain(&possible));
         self.check_peers(&layout, options.policy(), factors.needed(), &peers).map_err(refusal)
+    }
+
+    /// Returns whether an upload with these `options` may turn out to be content that is pinned with a restrictive policy.
+    pub(crate) fn may_hide_a_policy(&self, options: &PinOptions) -> bool {
+        options.policy_entry().is_none() && self.policies().by_name.values().any(Policy::is_restrictive)
+    }
+
+    /// Finds the policies that may be the reason why only `keepers` have some content. Their names have commas between them.
+    pub(crate) fn policies_that_explain(&self, keepers: &[PeerId]) -> Option<String> {
+        let policies = self.policies();
+        let restrictive = policies.by_name.iter().filter(|(_, policy)| policy.is_restrictive());
+        let explains =
+            |name: &&str| !keepers.is_empty() && keepers.iter().all(|peer| self.is_allowed(peer, name));
+        let names = Vec::from_iter(restrictive.map(|(name, _)| name.as_str()).filter(explains));
+        (!names.is_empty()).then(|| names.join(","))
+    }
+
+    /// Refuses a call that stores its blocks on this peer, if the policy of their pin would rule this peer out.
+    pub(crate) fn check_may_store_here(&self, options: &PinOptions) -> Result<(), ApiError> {
+        let policies = self.policies();
+        if policies.by_name.is_empty() {
+            return Ok(());
+        }
+        let mut options = options.clone();
+        policies.fill_in(&mut options, None);
+        let policy = options.policy();
+        match self.layout_of([&self.local]).objection_to(&self.local, policy) {
+            Some(objection) => Err(refusal(format!(
+                "this call stores its blocks on this peer, which {objection}: send it to a peer that {policy} allows"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Returns the factors of a pin of `owner` that has `policy` and sets none. A tenant can get no higher ones.

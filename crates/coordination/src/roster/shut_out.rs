@@ -52,6 +52,22 @@ impl Roster {
             }
     }
 
+    /// Lists the peers in good standing that a removal of `writer` would shut out, because it has invited or witnessed them.
+    pub(crate) fn relying_on(&self, writer: &PeerId) -> BTreeSet<PeerId> {
+        let rows = self.rows();
+        let witnessed =
+            rows.versions::<Follows>().filter(|(.., witness)| witness == writer).map(|(peer, ..)| peer);
+        let is_sponsored = |peer: &PeerId| {
+            self.is_left_out(peer)
+                && matches!(self.sponsor_of(peer), Sponsor::Writer(sponsor) if sponsor == *writer)
+        };
+        let sponsored = rows.keys::<Trusted>().filter(is_sponsored);
+        witnessed
+            .chain(sponsored)
+            .filter(|peer| peer != writer && self.is_trusted(peer) && !self.is_shut_out(peer))
+            .collect()
+    }
+
     /// Returns whether `peer` is no recipient of the last rotation, and no writer has seen it with the new secret.
     fn is_left_out(&self, peer: &PeerId) -> bool {
         let is_no_recipient =

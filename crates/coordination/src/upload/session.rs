@@ -121,7 +121,11 @@ impl Upload {
         if let Some(pin) = self.request.beside {
             self.join_holders(&pin).await?;
         }
-        if self.request.is_version && self.request.size > Some(SMALL_PIN) && !self.request.only_hash {
+        let is_large_version = self.request.is_version && self.request.size > Some(SMALL_PIN);
+        if is_large_version
+            && !self.request.only_hash
+            && !self.adding.roster.may_hide_a_policy(&self.request.pin)
+        {
             // The streams to distant holders open while the first blocks arrive.
             self.start_delivery().await?;
         }
@@ -183,8 +187,27 @@ impl Upload {
         Ok(())
     }
 
+    /// Only its root shows whether an upload is pinned already, and with which policy. Until then, the peers that have its first blocks
+    /// show which policies it could have.
+    async fn confine_known_content(&mut self) -> Result<(), ApiError> {
+        let UploadService { roster, offers, sharding, .. } = &self.adding;
+        if !roster.may_hide_a_policy(&self.request.pin) {
+            return Ok(());
+        }
+        let mut keepers = self.request.incremental.map(|upload| offers.keepers(upload)).unwrap_or_default();
+        if let Some(first) = self.sent[0].filter(|_| keepers.is_empty()) {
+            keepers = sharding.locate(&[first]).await.concat();
+        }
+        if let Some(policies) = roster.policies_that_explain(&keepers) {
+            self.destinations =
+                Some(Destinations::confined(&self.adding, &self.request, &policies, keepers)?);
+        }
+        Ok(())
+    }
+
     async fn start_delivery(&mut self) -> Result<(), ApiError> {
         if self.delivery.is_none() {
+            Box::pin(self.confine_known_content()).await?;
             let destinations = self.destinations()?.clone();
             self.request
                 .incremental
@@ -315,6 +338,9 @@ impl Upload {
             if self.sent[0].is_some() || (!self.is_sparse && cid_format::inlined(&cid).is_none()) {
                 self.deliver(UploadMessage::Root { cid, is_partial }).await?;
             }
+        }
+        if self.delivery.is_none() {
+            Box::pin(self.confine_known_content()).await?;
         }
         let destinations = self.destinations()?.clone();
         let mut delivered = match self.delivery.take() {

@@ -228,6 +228,14 @@ pub trait AddApi: Send + Sync + 'static {
         Box::pin(std::future::ready(Err(ApiError::Unsupported { what: "an incremental upload" })))
     }
 
+    /// Checks that blocks for a pin with these options may be stored on this very peer, as `block/put` does.
+    ///
+    /// # Errors
+    /// If the pin's policy rules this peer out.
+    fn check_may_store_here(&self, _options: &PinOptions) -> Result<(), ApiError> {
+        Ok(())
+    }
+
     /// Returns for how long the upload with this ID has been waiting for its client's next bytes.
     fn starved_for(&self, _upload: u64) -> Duration {
         Duration::ZERO

@@ -2,7 +2,7 @@
 
 use super::{ClaimService, unless_outdated};
 use cluster_core::{
-    Pin, PinOptions,
+    Pin, PinKey, PinOptions,
     claims::{Action, Admission, Claim, Owner},
     ports::{
         cluster_api::ApiError,
@@ -59,6 +59,19 @@ impl ClaimService {
             self.check_beside_other_claims(&self.draft(owner, pin.clone())).await?;
         }
         Ok(())
+    }
+
+    /// Returns the options of the pin that `owner` has of `key`, if it has a policy.
+    pub(crate) async fn options_with_policy(
+        &self,
+        owner: &Owner,
+        key: PinKey,
+    ) -> Result<Option<PinOptions>, ApiError> {
+        if self.roster.policies().by_name.is_empty() {
+            return Ok(None);
+        }
+        let own = self.pinset.requested_by(owner.clone(), key).await?;
+        Ok(own.map(|(own, _)| own.options).filter(|options| !options.policy().is_empty()))
     }
 
     /// Fails if `claim` and another one on its CID cannot both be served: one asks for every peer, and the other rules some out.

@@ -3,7 +3,7 @@
 
 use super::{ClaimService, Details, operation};
 use cluster_core::{
-    Pin, PinDepth, PinKey, PinOptions,
+    Pin, PinDepth, PinKey, PinKind, PinOptions,
     access::{Caller, Scopes, weakening},
     claims::{Action, Admission, Owner},
     ports::{
@@ -40,16 +40,29 @@ impl ClaimService {
         .await
     }
 
-    /// An update copies the options of the owner's own pin. The writer can do that only for a pin without claims.
+    /// An update copies the options of the owner's own pin. The writer can do that only for a pin without claims and policies.
     async fn update(&self, owner: Owner, mut pin: Pin, from: PinKey) -> Result<OperationKind, ApiError> {
-        if owner.is_operator()
-            && self.pinset.pin_of(from.clone()).await?.is_none_or(|(old, _)| !old.is_claimed)
-        {
+        let stored = self.pinset.pin_of(from.clone()).await?.map(|(old, _)| old);
+        let target = self.options_with_policy(&owner, pin.key()).await?;
+        let is_plain = |old: &Pin| {
+            !old.is_claimed
+                && (old.kind != PinKind::Data || (target.is_none() && old.options.policy().is_empty()))
+        };
+        if owner.is_operator() && stored.as_ref().is_none_or(is_plain) {
             return Ok(OperationKind::PinUpdate { pin: pin.into(), from: from.cid() });
         }
         let own = self.pinset.requested_by(owner.clone(), from.clone()).await?.map(|(own, _)| own);
-        let Pin { options, depth, .. } =
+        let Pin { mut options, depth, .. } =
             own.or(owner.is_operator().then(|| Pin::new(pin.cid))).ok_or(ApiError::NotPinned)?;
+        // An update names no policy, so content that has one keeps it.
+        if let Some(target) = target {
+            options.set_policy(target.policy());
+            options.replication = target.replication;
+        } else if let Some(old) = stored.filter(|old| !old.is_claimed) {
+            let are_allowed =
+                old.allocations.iter().all(|peer| self.roster.is_allowed(peer, options.policy()));
+            pin.allocations = if are_allowed { old.allocations } else { Vec::new() };
+        }
         let name = if pin.options.name.is_empty() { options.name.clone() } else { pin.options.name };
         let expire_at = pin.options.expire_at.or(options.expire_at);
         let replication = self.factors(&owner, options.replication);

@@ -5,7 +5,7 @@ use super::{
     system::{Root, System, Turn},
 };
 use cluster_core::{
-    Cid, PinKey, UnixMillis,
+    Cid, PinKey, PinOptions, UnixMillis,
     claims::{Claim, Owner, read, usage},
     ports::{
         BoxFuture,
@@ -63,6 +63,9 @@ impl MfsService {
             return Err(impossible(
                 "this peer is leaving the cluster; `cluster-ctl files take` moves its files to another",
             ));
+        }
+        if request.as_ref().is_none_or(|request| request.action != REMOVAL) {
+            self.claims.roster.check_may_store_here(&PinOptions::default())?;
         }
         self.claims.tables.prepare_for_claims().await?;
         let tenant = self.tenant(&owner)?;

@@ -6,10 +6,12 @@ use cluster_fetch::ReadAhead;
 use std::time::Duration;
 
 use cluster_core::{
-    Cid, PeerId, PinDepth,
+    Cid, PeerId, PinDepth, PinKey,
     access::Caller,
     claims::ClaimId,
+    claims::Owner,
     naming::{Ahead, Name, Secret, Version},
+    policy::POLICY_KEY,
     ports::{
         BoxStream,
         add_api::{AddReport, AddRequest},
@@ -17,6 +19,7 @@ use cluster_core::{
         content::LongCid,
         name_api::{NameEdit, NameRef, NameReport, NewContent},
     },
+    shards,
 };
 use cluster_ipns::key_file;
 use cluster_runtime::{Spawned, now, random, spawn};
@@ -79,9 +82,12 @@ impl NameService {
         &self,
         meant: NameRef,
         content: NewContent,
-        edit: NameEdit,
+        mut edit: NameEdit,
         by: Caller,
     ) -> Result<NameReport, ApiError> {
+        if let NewContent::Cid(cid) = &content {
+            Box::pin(self.adopt_policy(&meant, cid, &mut edit)).await?;
+        }
         let must_exist = matches!(content, NewContent::Earlier(_));
         let edited = || async {
             let (is_new, mut name) = match self.find(&meant).await? {
@@ -121,6 +127,27 @@ impl NameService {
         let this = self.clone();
         let published = spawn(async move { Box::pin(this.make_current(candidate, edit, by)).await });
         published.await.map_err(|_| ApiError::Stopping)?
+    }
+
+    /// Gives a name without a policy that of the operator's pin of `cid`, which is often removed once the name keeps the content.
+    async fn adopt_policy(&self, meant: &NameRef, cid: &Cid, edit: &mut NameEdit) -> Result<(), ApiError> {
+        if !meant.owner.is_operator() || !self.roster.may_hide_a_policy(&edit.pin) {
+            return Ok(());
+        }
+        if self.find(meant).await?.is_some_and(|name| name.settings.metadata.contains_key(POLICY_KEY)) {
+            return Ok(());
+        }
+        let key = PinKey::from_cid(cid);
+        let whole = self.claims.options_with_policy(&Owner::Operator, key.clone()).await?;
+        let sharded = self.pinset.view(move |view| shards::read::of_operator(view, &key)).await?;
+        if let Some(own) = whole
+            .or(sharded.map(|record| record.options))
+            .filter(|own| self.roster.policies().restrict(own.policy()))
+        {
+            edit.pin.set_policy(own.policy());
+            edit.pin.replication = edit.pin.replication.or(own.replication);
+        }
+        Ok(())
     }
 
     /// Returns the CID of `content`, the peers that it was sent to, and the version that it restores.

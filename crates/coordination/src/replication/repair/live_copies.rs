@@ -63,7 +63,9 @@ impl Living {
     fn asks_for_one_site(&self, set: &HolderSet) -> bool {
         let sites = BTreeSet::from_iter(set.peers.iter().map(|peer| self.layout.tags(peer)?.get(SITE)));
         set.max == 1
-            || (set.chosen_by == ChosenBy::User && sites.len() == 1)
+            || (set.chosen_by == ChosenBy::User
+                && sites.len() == 1
+                && !self.layout.rule(&set.policy).lacks_spread(&set.peers))
             || self.layout.allows_one_site(&set.policy)
     }
 

@@ -1,7 +1,7 @@
 //! Adds up the bytes of the cluster by sites and policies (reference/policies.md#bytes).
 //!
-//! A peer knows the size of each pin, and how much all of them take together. Where pins share blocks, the second is less, and each
-//! pin's size is scaled down by that ratio.
+//! A peer counts each block once, as far as it can find the shared ones in time. If its sum is still more than its repository has,
+//! all its sizes are scaled down by that ratio.
 
 use super::{RepairService, survey::Answer};
 use crate::roster::inventory_query::{InventoryQuery, Sizes};
@@ -41,11 +41,25 @@ pub(crate) struct Group {
     pub(crate) policy: String,
 }
 
+/// What a group takes on one peer.
+#[derive(Clone, Copy)]
+struct Held {
+    bytes: u64,
+    /// Further bytes, which the peer has counted for another group.
+    shared: u64,
+}
+
+/// Returns the bytes of one of the `copies` that no other group accounts for. Some holders may still be fetching, so the largest counts.
+fn own_bytes<'a>(copies: impl Iterator<Item = &'a Held> + Clone) -> u64 {
+    let whole = copies.clone().map(|held| held.bytes.saturating_add(held.shared)).max();
+    whole.unwrap_or(0).saturating_sub(copies.map(|held| held.shared).max().unwrap_or(0))
+}
+
 /// What the running peers have said about their sizes.
 #[derive(Default)]
 pub(crate) struct Measured {
     /// The bytes that each group takes on each peer.
-    groups: BTreeMap<Group, BTreeMap<PeerId, u64>>,
+    groups: BTreeMap<Group, BTreeMap<PeerId, Held>>,
     /// The bytes of the peers that do not say whose they are.
     ungrouped: BTreeMap<PeerId, u64>,
     silent: Vec<PeerId>,
@@ -70,13 +84,16 @@ impl Measured {
         for group in groups {
             let holders = group.holders.iter().filter_map(|id| id.parse().ok()).collect();
             let on_peers = self.groups.entry(Group { holders, policy: group.policy }).or_default();
-            on_peers.insert(peer, (group.bytes as f64 * scale) as u64);
+            on_peers.insert(
+                peer,
+                Held { bytes: (group.bytes as f64 * scale) as u64, shared: group.shared_bytes },
+            );
         }
     }
 
-    /// Lists the groups, each with the bytes of one copy. Some holders may still be fetching, so the largest counts.
+    /// Lists the groups, each with the bytes of one copy.
     pub(crate) fn logical(&self) -> impl Iterator<Item = (&Group, u64)> {
-        self.groups.iter().map(|(group, on_peers)| (group, on_peers.values().copied().max().unwrap_or(0)))
+        self.groups.iter().map(|(group, on_peers)| (group, own_bytes(on_peers.values())))
     }
 
     /// Returns whether every peer has told the sizes of its pins.
@@ -88,9 +105,9 @@ impl Measured {
     fn size_of(&self, wants_peer: impl Fn(&PeerId) -> bool, wants_group: impl Fn(&Group) -> bool) -> Size {
         let mut size = Size::default();
         for (_, on_peers) in self.groups.iter().filter(|(group, _)| wants_group(group)) {
-            let copies = || on_peers.iter().filter(|(peer, _)| wants_peer(peer)).map(|(_, bytes)| *bytes);
-            size.logical = size.logical.saturating_add(copies().max().unwrap_or(0));
-            size.stored = copies().fold(size.stored, u64::saturating_add);
+            let copies = || on_peers.iter().filter(|(peer, _)| wants_peer(peer)).map(|(_, held)| held);
+            size.logical = size.logical.saturating_add(own_bytes(copies()));
+            size.stored = copies().map(|held| held.bytes).fold(size.stored, u64::saturating_add);
         }
         size
     }
@@ -105,9 +122,7 @@ impl Measured {
     fn only_on(&self, peers: &[PeerId]) -> u64 {
         let exposed =
             self.groups.values().filter(|on_peers| on_peers.keys().all(|peer| peers.contains(peer)));
-        exposed
-            .filter_map(|on_peers| on_peers.values().max())
-            .fold(0, |sum, bytes| sum.saturating_add(*bytes))
+        exposed.map(|on_peers| own_bytes(on_peers.values())).fold(0, u64::saturating_add)
     }
 
     fn growth_per_day(&self) -> Option<(i64, Duration)> {
@@ -158,6 +173,7 @@ impl RepairService {
             roster
                 .running()
                 .into_iter()
+                .filter(|peer| !roster.is_volunteer(peer))
                 .filter_map(|peer| Some((peer, roster.tags(&peer)?.get(SITE)?.clone()))),
         );
         let site = |name: &String| (name.clone(), measured.size_on(|peer| site_of.get(peer) == Some(name)));

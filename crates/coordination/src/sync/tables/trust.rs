@@ -74,10 +74,15 @@ impl Tables {
         if !self.roster.is_raft && self.roster.is_rust_peer(&peer) {
             self.tell(peer, self.stamp(vec![Write::set::<Retired>(&peer, true)]).await?).await;
         }
+        let relying = self.roster.relying_on(&peer);
         let retire = |known: &Rows| {
             let mut writes = vec![Write::set::<Retired>(&peer, true)];
             writes.extend(known.has::<Drains>(&peer).then(|| Write::delete::<Drains>(&peer)));
             writes.extend(known.has::<Follows>(&peer).then(|| Write::delete::<Follows>(&peer)));
+            // This peer takes over as their witness. One that is off could not show its secret again.
+            writes.extend(
+                relying.iter().map(|other| Write::set::<Follows>(other, known.has::<Follows>(other))),
+            );
             Ok(writes)
         };
         self.write(retire).await

@@ -5,7 +5,7 @@ use crate::operator::inviting::join;
 use cluster_e2e::operator::{ctl, script, until_ok};
 use cluster_testkit::{
     cluster::{Cluster, WATCHFUL},
-    peer::Holder::Node,
+    peer::{Holder::Node, TestPeer},
 };
 
 #[test]
@@ -89,4 +89,20 @@ fn nobody_whom_a_removed_writer_has_let_in_can_read_a_later_backup() {
     }
     let recipients = script(rotating, "ctl secret rotate --force").ok();
     assert!(!recipients.contains(first.id()) && !recipients.contains(second.id()), "{recipients}");
+}
+
+#[test]
+fn a_writer_that_is_off_outlasts_the_removal_of_its_inviter() {
+    let mut founder = TestPeer::start(Node, &[]).unwrap();
+    script(&founder, "ctl secret rotate; ctl secret retire").ok();
+    let mut away = join(&founder, "away", &founder.ctl(&["peers", "invite"]).unwrap());
+    away.stop().unwrap();
+    // A writer that was heard lately would be named to the newcomer.
+    founder.peer.stop().and_then(|()| founder.start_again()).unwrap();
+    let successor = join(&founder, "successor", &founder.ctl(&["peers", "invite"]).unwrap());
+    let listed = || ctl(&successor, &["peers", "ls", "--all"]).out;
+    founder.until("it has caught up", || Ok(ctl(&successor, &["health", "content"]).code == 0)).unwrap();
+    ctl(&successor, &["peers", "rm", "--forget", founder.peer.id()]).ok();
+    assert!(!listed().contains("rotated without it"), "{}", listed());
+    assert!(ctl(&successor, &["secret", "rotate", "--force"]).ok().contains(away.id()));
 }

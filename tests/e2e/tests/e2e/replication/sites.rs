@@ -1,10 +1,13 @@
 //! Copies stay spread over sites, and return to a site that was off.
 
 use super::copies::allocations;
-use cluster_e2e::operator::script;
+use cluster_e2e::operator::{PROXY, script};
 use cluster_testkit::{
     cluster::Cluster,
-    peer::Holder::{self, Kubo, Node},
+    peer::{
+        Holder::{self, Kubo, Node},
+        port_in,
+    },
 };
 use serde_json::Value;
 use std::fs;
@@ -145,6 +148,10 @@ fn a_policy_holds_for_uploads_shards_versions_and_drains_until_it_is_changed() {
     run("ctl publish --policy eu-only site version; echo more >>version; ctl publish site version").ok();
     // A script that knows no policies pins again.
     run(&format!("ctl pin add --wait --name again {whole}")).ok();
+    run("ctl add --wait whole; ctl add --full --local --replication 3 whole; ctl add --full --replication 2 sharded").ok();
+    run("ctl add --full --shard --shard-size 100000 --replication 2 whole").ok();
+    run(&format!("echo other >other; ctl pin update $(ctl add -Q --replication 1 other) {whole}")).ok();
+    run(&format!("ctl publish archive /ipfs/{sharded}; ctl pin rm {sharded}")).ok();
     assert_eq!(run("ctl pin ls --policy eu-only").ok().lines().count(), 4);
     run("ctl policy rm eu-only").fails_with("pins have it");
 
@@ -182,6 +189,13 @@ fn the_loss_of_a_site_costs_what_was_foretold() {
         .ok();
     let western = sites.add("western", "");
     assert_eq!(sites.sites_of(&western), ["west", "west"]);
+    for call in ["block/put", "files/write?arg=/note&create=true"] {
+        run(&format!(
+            "curl -s -F file=@western 'http://127.0.0.1:{}/api/v0/{call}'; exit 1",
+            port_in(&first.peer, PROXY).unwrap()
+        ))
+        .fails_with("send it to a peer that western allows");
+    }
     assert_eq!(run("ctl health content --without group=west").code, 3);
     assert_eq!(json("health content --without group=west")["no_copy"], 1);
     run(&format!("ctl health content --without group=east --without {}", sites.cluster.id(1))).ok();
@@ -232,4 +246,18 @@ fn a_backup_carries_the_policies_and_an_export_only_their_names() {
         script(only, "ctl policy ls").ok(),
         "eu-only | --replication 1 --only group=eu | 1 pin | allows 1 peer | DEFAULT"
     );
+}
+
+#[test]
+fn totals_count_the_blocks_of_versions_once_beside_other_pins() {
+    let sites = Sites::start("crdt", &[("east", Node, "1GB"), ("west", Kubo, "1GB")]);
+    let first = &sites.cluster.members[0];
+    let setup = "ctl policy set eastern --replication 1 --only group=east; mkdir tree; head -c 4000000 /dev/urandom >tree/base
+        for version in 1 2 3 4; do head -c 500000 /dev/urandom >tree/$version; ctl add -rQ --wait --replication 2 tree; done
+        head -c 3000000 /dev/urandom >other; ctl add -Q --wait --policy eastern other";
+    script(first, setup).ok();
+    let totals: Value = serde_json::from_str(&first.ctl(&["--enc", "json", "totals"]).unwrap()).unwrap();
+    let bytes = &totals["bytes"];
+    let counted = [&bytes["logical"], &bytes["stored"], &bytes["policies"]["eastern"]["stored"]];
+    assert_eq!(counted.map(|value| value.as_u64().unwrap() / 100_000), [90, 150, 30], "{bytes}");
 }
