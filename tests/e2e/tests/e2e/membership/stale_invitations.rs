@@ -97,12 +97,14 @@ fn a_writer_that_is_off_outlasts_the_removal_of_its_inviter() {
     script(&founder, "ctl secret rotate; ctl secret retire").ok();
     let mut away = join(&founder, "away", &founder.ctl(&["peers", "invite"]).unwrap());
     away.stop().unwrap();
-    // A writer that was heard lately would be named to the newcomer.
+    // Otherwise its last ping would introduce it to the successor.
     founder.peer.stop().and_then(|()| founder.start_again()).unwrap();
     let successor = join(&founder, "successor", &founder.ctl(&["peers", "invite"]).unwrap());
     let listed = || ctl(&successor, &["peers", "ls", "--all"]).out;
-    founder.until("it has caught up", || Ok(ctl(&successor, &["health", "content"]).code == 0)).unwrap();
-    ctl(&successor, &["peers", "rm", "--forget", founder.peer.id()]).ok();
+    let has_voucher =
+        || Ok(listed().split(away.id()).nth(1).is_some_and(|rest| rest.contains("it was invited")));
+    founder.until("it has the voucher", has_voucher).unwrap();
+    ctl(&successor, &["peers", "rm", "--forget", "--force", founder.peer.id()]).ok();
     assert!(!listed().contains("rotated without it"), "{}", listed());
     assert!(ctl(&successor, &["secret", "rotate", "--force"]).ok().contains(away.id()));
 }

@@ -148,7 +148,7 @@ fn a_policy_holds_for_uploads_shards_versions_and_drains_until_it_is_changed() {
     run("ctl publish --policy eu-only site version; echo more >>version; ctl publish site version").ok();
     // A script that knows no policies pins again.
     run(&format!("ctl pin add --wait --name again {whole}")).ok();
-    run("ctl add --wait whole; ctl add --full --local --replication 3 whole; ctl add --full --replication 2 sharded").ok();
+    run("ctl add --wait whole; ctl add --full --local --replication 3 whole; ctl add --full --replication 2 --chunker size-50000 sharded").ok();
     run("ctl add --full --shard --shard-size 100000 --replication 2 whole").ok();
     run(&format!("echo other >other; ctl pin update $(ctl add -Q --replication 1 other) {whole}")).ok();
     run(&format!("ctl publish archive /ipfs/{sharded}; ctl pin rm {sharded}")).ok();
