@@ -23,6 +23,7 @@ use cluster_core::{
     tables::{Change, Rows},
 };
 use cluster_runtime::now;
+use cluster_unixfs::cid_format::lengthen;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
@@ -285,18 +286,22 @@ pub(super) async fn judge(world: &World) -> Result<()> {
     Ok(())
 }
 
-fn trace_copies(world: &World, judge: &Machine) -> Result<()> {
+pub(super) fn trace_copies(world: &World, judge: &Machine) -> Result<()> {
     let members = world.members();
     let promises = world.promises.lock();
-    for Pin { cid, allocations, .. } in pins_of(judge)? {
+    for Pin { cid, allocations, options, .. } in pins_of(judge)? {
         let allocated =
             Vec::from_iter(allocations.iter().filter_map(|peer| Some(world.machine(peer)?.number)));
         let whole = members
             .iter()
             .filter(|machine| promises.pins.get(&cid).is_some_and(|pin| is_whole_on(machine, &cid, pin)));
+        let with_root =
+            members.iter().filter(|machine| machine.content.lock().intact(&lengthen(&cid)).is_some());
         world.say(format_args!(
-            "  {cid} is allocated to {allocated:?}, whole on {:?}",
-            Vec::from_iter(whole.map(|machine| machine.number))
+            "  {cid} {:?} is allocated to {allocated:?}, whole on {:?}, its root on {:?}",
+            options.policy(),
+            Vec::from_iter(whole.map(|machine| machine.number)),
+            Vec::from_iter(with_root.map(|machine| machine.number))
         ));
     }
     Ok(())

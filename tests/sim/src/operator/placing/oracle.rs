@@ -6,7 +6,7 @@ use crate::operator::{
     promises::{Due, is_among},
     retiring::eventually,
     using::{collect_on, dag_of},
-    verdict::{is_whole_on, pins_of},
+    verdict::{is_whole_on, pins_of, trace_copies},
 };
 use anyhow::{Context, Result, bail, ensure};
 use cluster_core::{
@@ -152,8 +152,9 @@ fn content_of(world: &World, judge: &Machine) -> Result<Vec<Vec<LongCid>>> {
 
 /// Asks what the loss of a site and perhaps of one more peer would cost, destroys them, and reads everything back.
 async fn burn_a_site(world: &World, judge: &Machine) -> Result<()> {
-    // Garbage is no copy, but could be read.
+    // Garbage is no copy, but could be read. Neither is what an upload has left on a peer, which a collection spares for an hour.
     for machine in world.members() {
+        machine.content.lock().uploads.clear();
         collect_on(world, &machine).await;
     }
     let site =
@@ -174,6 +175,7 @@ async fn burn_a_site(world: &World, judge: &Machine) -> Result<()> {
             |block: &LongCid| members.iter().any(|machine| machine.content.lock().intact(block).is_some());
         content.iter().filter(|blocks| !blocks.is_empty() && blocks.iter().all(can_read)).count() as u64
     };
+    trace_copies(world, judge)?;
     let before = readable();
     for machine in world.members().iter().filter(|it| it.tags()[SITE] == site || Some(it.id) == also) {
         machine.stop();
