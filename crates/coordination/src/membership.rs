@@ -99,6 +99,8 @@ impl Membership {
 
     /// Removes a peer for good, on all peers. Then its pins are reallocated.
     pub(super) async fn forget(&self, peer: PeerId) -> Result<(), ApiError> {
+        // It may be the last to know of a writer that is off.
+        self.sync_status.learn_of_writers().await;
         match self.tables.retire(peer).await {
             // A follower can only stop listening to the peer. So can Raft beside an older release, but it has its list.
             Err(ApiError::FollowerMode) => {}

@@ -4,6 +4,7 @@
 pub(crate) mod block_release;
 mod car_upload;
 mod destinations;
+mod known_content;
 pub(crate) mod offers;
 mod other_holders;
 pub(crate) mod receiver;
@@ -14,15 +15,19 @@ mod spare_copies;
 use crate::{
     PinService, Sharding, ownership::claims::ClaimService, pinset_reader::PinsetReader, roster::Roster,
 };
-use cluster_core::ports::{
-    AddApi, BoxFuture, BoxStream,
-    add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest, Asked},
-    cluster_api::ApiError,
-    content::LongCid,
+use cluster_core::{
+    Cid, PinOptions,
+    ports::{
+        AddApi, BoxFuture, BoxStream,
+        add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest, Asked},
+        cluster_api::ApiError,
+        content::LongCid,
+    },
 };
 use cluster_fetch::ContentReader;
 use cluster_import::Importer;
 use futures_util::{StreamExt, stream};
+use known_content::KnownBlocks;
 use offers::Offers;
 use session::Upload;
 use std::sync::Arc;
@@ -62,6 +67,7 @@ impl AddApi for UploadService {
             ));
         }
         request.is_sharded &= !request.only_hash;
+        let may_hide_a_policy = !request.only_hash && self.roster.may_hide_a_policy(&request.pin);
         if !request.only_hash {
             self.roster.apply_policy(&request.by.owner(), &mut request.pin, None)?;
         }
@@ -83,10 +89,11 @@ impl AddApi for UploadService {
             None => pieces,
         };
         let (reports, receiver) = mpsc::channel(REPORTS);
-        let upload = Upload::new(self.clone(), request, reservation, reports.clone());
+        let mut upload = Upload::new(self.clone(), request, reservation, reports.clone());
+        upload.known = may_hide_a_policy.then(KnownBlocks::default);
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
-            if let Err(error) = upload.run(importer, pieces).await {
+            if let Err(error) = Box::pin(upload.run(importer, pieces)).await {
                 // Sending fails only if the client has disconnected.
                 let _ = reports.send(Err(error)).await;
             }
@@ -105,8 +112,16 @@ impl AddApi for UploadService {
         Box::pin(self.offers.answer(&self.roster, upload, cids, asked))
     }
 
-    fn check_may_store_here(&self, options: &cluster_core::PinOptions) -> Result<(), ApiError> {
+    fn check_may_store_here(&self, options: &PinOptions) -> Result<(), ApiError> {
         self.roster.check_may_store_here(options)
+    }
+
+    fn check_may_store_root_here(&self, root: Cid) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            self.restricted_pin(&root)
+                .await?
+                .map_or(Ok(()), |pin| self.roster.check_may_store_here(&pin.options))
+        })
     }
 
     fn starved_for(&self, upload: u64) -> std::time::Duration {

@@ -53,6 +53,7 @@ impl BackupApi for BackupService {
             }
             let given = keys.recipients.iter().map(|text| parse_recipients(text));
             let mut recipients = given.collect::<Result<Vec<_>, _>>().map_err(impossible)?.concat();
+            self.sync_status.learn_of_writers().await;
             // Before catching up, so that what these backups have is among the changes that arrive.
             let of_writers = Box::pin(self.ancestry_of_writers()).await;
             let (lacks, lacks_of_kubo) = Box::pin(self.catch_up_for_backup()).await?;

@@ -55,19 +55,9 @@ impl Roster {
         self.check_peers(&layout, options.policy(), factors.needed(), &peers).map_err(refusal)
     }
 
-    /// Returns whether an upload with these `options` may turn out to be content that is pinned with a restrictive policy.
+    /// Returns whether a request with these `options` names no policy, although its content may have one that rules out some peers.
     pub(crate) fn may_hide_a_policy(&self, options: &PinOptions) -> bool {
         options.policy_entry().is_none() && self.policies().by_name.values().any(Policy::is_restrictive)
-    }
-
-    /// Finds the policies that may be the reason why only `keepers` have some content. Their names have commas between them.
-    pub(crate) fn policies_that_explain(&self, keepers: &[PeerId]) -> Option<String> {
-        let policies = self.policies();
-        let restrictive = policies.by_name.iter().filter(|(_, policy)| policy.is_restrictive());
-        let explains =
-            |name: &&str| !keepers.is_empty() && keepers.iter().all(|peer| self.is_allowed(peer, name));
-        let names = Vec::from_iter(restrictive.map(|(name, _)| name.as_str()).filter(explains));
-        (!names.is_empty()).then(|| names.join(","))
     }
 
     /// Refuses a call that stores its blocks on this peer, if the policy of their pin would rule this peer out.

@@ -7,7 +7,8 @@
 use super::Roster;
 use cluster_core::{
     PeerId,
-    tables::{Follows, SecretRotation, Trusted},
+    release::Release,
+    tables::{SecretRotation, Trusted, Witnessed, Write},
     trust::Standing,
 };
 use std::collections::BTreeSet;
@@ -56,13 +57,15 @@ impl Roster {
     pub(crate) fn relying_on(&self, writer: &PeerId) -> BTreeSet<PeerId> {
         let rows = self.rows();
         let witnessed =
-            rows.versions::<Follows>().filter(|(.., witness)| witness == writer).map(|(peer, ..)| peer);
+            rows.versions::<Witnessed>().filter(|(.., witness)| witness == writer).map(|(peer, ..)| peer);
         let is_sponsored = |peer: &PeerId| {
             self.is_left_out(peer)
                 && matches!(self.sponsor_of(peer), Sponsor::Writer(sponsor) if sponsor == *writer)
         };
         let sponsored = rows.keys::<Trusted>().filter(is_sponsored);
+        let good = self.witnessed();
         witnessed
+            .filter(|peer| good.contains(peer))
             .chain(sponsored)
             .filter(|peer| peer != writer && self.is_trusted(peer) && !self.is_shut_out(peer))
             .collect()
@@ -89,11 +92,23 @@ impl Roster {
         writer.map_or(Sponsor::Nobody, Sponsor::Writer)
     }
 
-    /// Lists the peers whose role a writer has noted: by a row if it follows, and otherwise by a tombstone. A removed writer
-    /// may have taken an old secret for the current one.
+    /// Lists the peers that a writer knew to have the secret of the last rotation. A writer that was behind has noted an earlier one.
     pub(crate) fn witnessed(&self) -> BTreeSet<PeerId> {
         let rows = self.rows();
-        let noted = rows.versions::<Follows>().filter(|(.., witness)| !self.is_forgotten(witness));
+        let current = self.last_rotation();
+        let noted = rows.versions::<Witnessed>().filter(|(_, secret, witness)| {
+            secret.is_some() && *secret == current && !self.is_forgotten(witness)
+        });
         noted.map(|(peer, ..)| peer).collect()
+    }
+
+    /// Returns the row by which this peer is the witness of `peer`, unless a writer could not store it.
+    pub(crate) fn witness(&self, peer: &PeerId) -> Option<Write> {
+        let secret = self.last_rotation().filter(|_| self.writers_older_than(Release::V0_7).is_empty())?;
+        Some(Write::put::<Witnessed>(peer, &secret))
+    }
+
+    fn last_rotation(&self) -> Option<String> {
+        self.rows().get::<SecretRotation>(&()).map(|rotation| rotation.secret.to_string())
     }
 }

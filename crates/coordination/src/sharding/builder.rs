@@ -3,10 +3,9 @@
 use super::{Sharding, impossible, rooms::Rooms};
 use crate::delivery::{Delivery, Destinations, spare_copies::Received};
 use cluster_core::{
-    Cid, PeerId, PinKey, PinOptions,
+    Cid, PeerId, PinKey,
     claims::usage,
     placement::Occasion,
-    policy::NO_POLICY,
     ports::{
         cluster_api::ApiError,
         content::{ContentBlock, UploadMessage},
@@ -90,10 +89,9 @@ impl Builder {
         if self.measured.is_some_and(|at| at.elapsed() >= MEASURE_EVERY) {
             self.measure().await?;
         }
-        let options = self.options_beside(preferred)?;
         let choose = |this: &mut Self, size: u64| {
             let occasion = Occasion { have_blocks: preferred, ..Occasion::default() };
-            this.rooms.choose(&this.sharding, &options, size, occasion)
+            this.rooms.choose(&this.sharding, &this.record.options, size, occasion)
         };
         let least = *sizes.start();
         let mut size = *sizes.end();
@@ -116,27 +114,6 @@ impl Builder {
         let crowded = chosen.allocations.iter().copied().filter(is_crowded).collect();
         let delivery = Delivery::start(&self.sharding.roster, &chosen, has_blocks);
         Ok(OpenShard { delivery, reserved: (charged, size), left, crowded, has_blocks })
-    }
-
-    /// Returns the options by which the holders of a shard are chosen. An upload may turn out to be a root that is pinned with a
-    /// policy, so blocks stay within the policies that their `keepers` could have. If it is not, the planner spreads them later.
-    fn options_beside(&self, keepers: &[PeerId]) -> Result<PinOptions, ApiError> {
-        let roster = &self.sharding.roster;
-        let mut options = self.record.options.clone();
-        let is_in_doubt = self.record.root.is_none() && roster.may_hide_a_policy(&options);
-        let Some(policies) = is_in_doubt.then(|| roster.policies_that_explain(keepers)).flatten() else {
-            return Ok(options);
-        };
-        let allowed =
-            self.sharding.usable_peers().iter().filter(|peer| roster.is_allowed(peer, &policies)).count();
-        if options.replication.is_everywhere() || allowed < options.replication.needed() {
-            let cause = format!(
-                "the cluster has some of it already, perhaps with the policy {policies}: name a policy, or \"{NO_POLICY}\""
-            );
-            return Err(ApiError::Impossible { what: "add the content", cause });
-        }
-        options.set_policy(&policies);
-        Ok(options)
     }
 
     /// Takes room for one more block of `shard`, or returns `false` if the shard must end before it. That never happens while

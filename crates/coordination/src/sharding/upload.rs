@@ -99,6 +99,12 @@ impl ShardedUpload {
         Destinations { allocations, ..Destinations::default() }
     }
 
+    /// Places the shards by the policy and the factors in `options`. Call this before the first block.
+    pub(crate) fn follow_policy_of(&mut self, options: &PinOptions) {
+        self.builder.record.options.set_policy(options.policy());
+        self.builder.record.options.replication = options.replication;
+    }
+
     pub(crate) async fn push(&mut self, block: Block) -> Result<(), ApiError> {
         let must_end = match &mut self.open {
             Some(open) => !self.builder.has_room(open, &block).await,

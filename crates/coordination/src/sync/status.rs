@@ -156,6 +156,12 @@ impl SyncStatus {
         writers.map(|peer| (peer, roster.state(&peer).is_present())).collect()
     }
 
+    /// Counts the writers that only others have met among [`SyncStatus::writers`] from now on.
+    pub(crate) async fn learn_of_writers(&self) {
+        let named = Box::pin(self.writers_known_to_others()).await;
+        self.state.heard_of.lock().extend(named);
+    }
+
     /// Lists the writers that have come or returned after `time`, by the steady clock.
     pub(crate) fn writers_reached_since(&self, time: UnixMillis) -> Vec<PeerId> {
         self.state.touch.lock().reached_since(time)

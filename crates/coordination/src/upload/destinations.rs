@@ -33,26 +33,6 @@ impl Destinations {
         Ok(destinations)
     }
 
-    /// Like [`Destinations::choose`], but sends the blocks only to peers that `policies` allow. `keepers` are among those. The other
-    /// holders fetch the blocks once the root has turned out to be free of these policies.
-    pub(super) fn confined(
-        service: &UploadService,
-        request: &AddRequest,
-        policies: &str,
-        keepers: Vec<PeerId>,
-    ) -> Result<Self, ApiError> {
-        let holders = if request.pin.user_allocations.is_empty() { &keepers[..] } else { &[] };
-        let mut chosen = Self::choose(service, request, holders)?;
-        let is_allowed = |peer: &PeerId| service.roster.is_allowed(peer, policies);
-        chosen.spares.retain(is_allowed);
-        chosen.receivers.retain(is_allowed);
-        if chosen.receivers.is_empty() {
-            chosen.receivers = keepers;
-        }
-        chosen.wanted = chosen.wanted.min(chosen.receivers.len());
-        Ok(chosen)
-    }
-
     /// Only this peer receives the blocks. Unless the user has named the holders, it takes the place of the one that adds least.
     fn received_locally(mut self, roster: &Roster, request: &AddRequest) -> Self {
         let local = vec![roster.local];

@@ -72,17 +72,6 @@ impl Offers {
         self.update(upload, |peers| peers.sources.clone())
     }
 
-    /// Like [`Offers::sources`]. Failing those, it lists the peers that have any block of the upload.
-    pub(super) fn keepers(&self, upload: u64) -> Vec<PeerId> {
-        self.update(upload, |peers| {
-            if peers.sources.is_empty() {
-                Vec::from_iter(peers.keepers.clone())
-            } else {
-                peers.sources.clone()
-            }
-        })
-    }
-
     /// Waits until [`Offers::sources`] covers the offers that were answered.
     pub(super) async fn until_searched(&self, upload: u64) {
         drop(self.update(upload, |peers| peers.searching.clone()).lock_owned().await);

@@ -1,6 +1,6 @@
 //! Runs one add request: reads the uploaded data, distributes the blocks and pins the roots.
 
-use super::UploadService;
+use super::{UploadService, known_content::KnownBlocks};
 use crate::{
     delivery::{Delivered, Delivery, Destinations, spare_copies::Received},
     ownership::claims::UploadedRoot,
@@ -40,10 +40,14 @@ pub(super) struct Upload {
     reservation: Option<Box<dyn Reservation>>,
     reports: mpsc::Sender<Result<AddReport, ApiError>>,
     /// The peers that get the blocks and the pin, chosen lazily on first use.
-    destinations: Option<Destinations>,
+    pub(super) destinations: Option<Destinations>,
     delivery: Option<Delivery>,
     /// Takes the blocks in place of `delivery`.
-    shards: Option<Box<ShardedUpload>>,
+    pub(super) shards: Option<Box<ShardedUpload>>,
+    /// While the upload may still turn out to be a pin with a policy.
+    pub(super) known: Option<KnownBlocks>,
+    /// Whether this peer has left out blocks for that reason.
+    pub(super) has_left_out: bool,
     in_transit: UploadInTransit,
     /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
     /// block many times.
@@ -80,6 +84,8 @@ impl Upload {
             destinations: None,
             delivery: None,
             shards: None,
+            known: None,
+            has_left_out: false,
             sent,
             sent_bytes: 0,
             roots,
@@ -122,16 +128,16 @@ impl Upload {
             self.join_holders(&pin).await?;
         }
         let is_large_version = self.request.is_version && self.request.size > Some(SMALL_PIN);
-        if is_large_version
-            && !self.request.only_hash
-            && !self.adding.roster.may_hide_a_policy(&self.request.pin)
-        {
+        if is_large_version && !self.request.only_hash && self.known.is_none() {
             // The streams to distant holders open while the first blocks arrive.
             self.start_delivery().await?;
         }
         match self.request.format {
             AddFormat::Files => self.add_files(importer, pieces).await?,
             AddFormat::Car => self.add_car(pieces).await?,
+        }
+        if self.known.is_some() || self.has_left_out {
+            Box::pin(self.conclude_known()).await?;
         }
         self.finish().await
     }
@@ -150,20 +156,24 @@ impl Upload {
         if self.request.only_hash {
             return Ok(());
         }
-        for Block { cid, data } in blocks {
-            self.adding.roster.takedowns.check(&cid)?;
-            if self.sent.contains(&Some(cid)) {
-                continue;
-            }
-            self.sent = [Some(cid), self.sent[0]];
-            self.charge(data.len() as u64).await?;
-            self.in_transit.note(&cid);
-            match &mut self.shards {
-                Some(shards) => Box::pin(shards.push(Block { cid, data })).await?,
-                None => self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await?,
-            }
+        for block in blocks {
+            self.adding.roster.takedowns.check(&block.cid)?;
+            self.send_unless_known(block).await?;
         }
         Ok(())
+    }
+
+    pub(super) async fn forward(&mut self, Block { cid, data }: Block) -> Result<(), ApiError> {
+        if self.sent.contains(&Some(cid)) {
+            return Ok(());
+        }
+        self.sent = [Some(cid), self.sent[0]];
+        self.charge(data.len() as u64).await?;
+        self.in_transit.note(&cid);
+        match &mut self.shards {
+            Some(shards) => Box::pin(shards.push(Block { cid, data })).await,
+            None => self.deliver(UploadMessage::Block(ContentBlock { cid, data })).await,
+        }
     }
 
     /// Counts more bytes of the content, also against a tenant's quota.
@@ -187,27 +197,8 @@ impl Upload {
         Ok(())
     }
 
-    /// Only its root shows whether an upload is pinned already, and with which policy. Until then, the peers that have its first blocks
-    /// show which policies it could have.
-    async fn confine_known_content(&mut self) -> Result<(), ApiError> {
-        let UploadService { roster, offers, sharding, .. } = &self.adding;
-        if !roster.may_hide_a_policy(&self.request.pin) {
-            return Ok(());
-        }
-        let mut keepers = self.request.incremental.map(|upload| offers.keepers(upload)).unwrap_or_default();
-        if let Some(first) = self.sent[0].filter(|_| keepers.is_empty()) {
-            keepers = sharding.locate(&[first]).await.concat();
-        }
-        if let Some(policies) = roster.policies_that_explain(&keepers) {
-            self.destinations =
-                Some(Destinations::confined(&self.adding, &self.request, &policies, keepers)?);
-        }
-        Ok(())
-    }
-
     async fn start_delivery(&mut self) -> Result<(), ApiError> {
         if self.delivery.is_none() {
-            Box::pin(self.confine_known_content()).await?;
             let destinations = self.destinations()?.clone();
             self.request
                 .incremental
@@ -338,9 +329,6 @@ impl Upload {
             if self.sent[0].is_some() || (!self.is_sparse && cid_format::inlined(&cid).is_none()) {
                 self.deliver(UploadMessage::Root { cid, is_partial }).await?;
             }
-        }
-        if self.delivery.is_none() {
-            Box::pin(self.confine_known_content()).await?;
         }
         let destinations = self.destinations()?.clone();
         let mut delivered = match self.delivery.take() {

@@ -236,6 +236,11 @@ pub trait AddApi: Send + Sync + 'static {
         Ok(())
     }
 
+    /// Like [`AddApi::check_may_store_here`], with the options of the pin that `root` has already, if any.
+    fn check_may_store_root_here(&self, _root: crate::Cid) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Returns for how long the upload with this ID has been waiting for its client's next bytes.
     fn starved_for(&self, _upload: u64) -> Duration {
         Duration::ZERO

@@ -92,6 +92,8 @@ tables! {
     ShardRecords "sharded/": String => shards::Record, Public, Kept, shards::merge, V0_6;
     /// The tags that each peer had when it was last heard. A cluster without tags has none.
     KnownTags "tags/": PeerId => crate::policy::Tags, Open, Kept, later_wins, V0_7;
+    /// The peers that have joined since a rotation, each with the fingerprint of the secret that a writer knew it to have.
+    Witnessed "witnessed/": PeerId => String, Open, Kept, later_wins, V0_7;
     /// The policies, by name.
     PolicyRows "policy/": String => crate::policy::Policy, Open, Kept, later_wins, V0_7;
     /// The name of the policy of new pins that name none.

@@ -17,7 +17,7 @@ use cluster_api_types::kubo::{
 };
 use cluster_core::ports::{cluster_api::PinRequest, content::MAX_BLOCK};
 use cluster_gateway::seen::Seen;
-use cluster_unixfs::{LongCid, car::CarReader, links::links};
+use cluster_unixfs::{LongCid, car::CarReader, cid_format::shorten, links::links};
 use std::collections::BTreeSet;
 
 /// What the files had.
@@ -38,7 +38,8 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
     };
     let template = request.service.local_template(&request.head)?;
     let wants_stats = request.is_on(&["stats"])?;
-    let Files { roots, leaves, stats } = store(&request, true, read_files).await?;
+    let Files { roots, leaves, stats } =
+        store(&request, true, |storing| read_files(&request, storing)).await?;
     request.go_offline();
     let mut lines = Vec::new();
     let mut provided = roots.clone();
@@ -62,15 +63,27 @@ pub(super) async fn import(mut request: Request) -> Result<Output, CallError> {
     Ok(Output::lines(lines))
 }
 
-async fn read_files(mut storing: Storing<'_>) -> Result<Files, CallError> {
+/// Refuses content that is pinned with a policy which rules this peer out.
+async fn check_roots(request: &Request, car: &CarReader) -> Result<(), CallError> {
+    for root in car.roots().unwrap_or_default().iter().filter_map(shorten) {
+        request.service.cluster.uploads.check_may_store_root_here(root).await?;
+    }
+    Ok(())
+}
+
+async fn read_files(request: &Request, mut storing: Storing<'_>) -> Result<Files, CallError> {
     let mut roots = BTreeSet::new();
     let mut leaves = Seen::up_to(MAX_DISTINCT);
     let mut stats = ImportStats::default();
     while storing.next_file().await? {
         let mut car = CarReader::new(MAX_BLOCK);
+        let blocks_before = stats.block_count;
         while let Some(bytes) = storing.next_bytes().await? {
             car.push(&bytes);
             while let Some(block) = car.next_block_or_inlined()? {
+                if stats.block_count == blocks_before {
+                    check_roots(request, &car).await?;
+                }
                 stats.block_count += 1;
                 stats.block_bytes_count += block.data.len() as u64;
                 if links(&block.cid, &block.data).is_ok_and(|links| links.is_empty()) {

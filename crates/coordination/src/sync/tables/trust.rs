@@ -80,9 +80,7 @@ impl Tables {
             writes.extend(known.has::<Drains>(&peer).then(|| Write::delete::<Drains>(&peer)));
             writes.extend(known.has::<Follows>(&peer).then(|| Write::delete::<Follows>(&peer)));
             // This peer takes over as their witness. One that is off could not show its secret again.
-            writes.extend(
-                relying.iter().map(|other| Write::set::<Follows>(other, known.has::<Follows>(other))),
-            );
+            writes.extend(relying.iter().filter_map(|other| self.roster.witness(other)));
             Ok(writes)
         };
         self.write(retire).await
@@ -133,17 +131,23 @@ impl Tables {
         let due = |known: &Rows| {
             let trusted =
                 self.others().filter(|peer| self.roster.is_trusted(peer) && !self.roster.is_shut_out(peer));
-            let roles =
-                trusted.filter_map(|peer| Some((peer, self.roster.last_ping(&peer).report?.follower)));
-            let changed = roles.filter(|(peer, follows)| {
-                known.has::<Follows>(peer) != *follows || self.roster.needs_witness(peer)
-            });
+            let roles = Vec::from_iter(
+                trusted.filter_map(|peer| Some((peer, self.roster.last_ping(&peer).report?.follower))),
+            );
+            let changed = roles.iter().filter(|(peer, follows)| known.has::<Follows>(peer) != *follows);
+            let newcomers = roles.iter().filter(|(peer, _)| self.roster.needs_witness(peer));
+            let witnessed = newcomers.filter_map(|(peer, _)| self.roster.witness(peer));
             let signed = known.versions::<Trusted>().filter_map(|(peer, voucher, author)| {
                 (author == self.roster.local && voucher?.is_bare()).then_some(())?;
                 let voucher = Voucher::new(&peer, &self.key);
                 (!voucher.is_bare()).then(|| Write::put::<Trusted>(&peer, &voucher))
             });
-            Vec::from_iter(changed.map(|(peer, follows)| Write::set::<Follows>(&peer, follows)).chain(signed))
+            Vec::from_iter(
+                changed
+                    .map(|(peer, follows)| Write::set::<Follows>(peer, *follows))
+                    .chain(witnessed)
+                    .chain(signed),
+            )
         };
         if self.roster.check_may_write().is_ok() && !due(&self.roster.rows()).is_empty() {
             // If this fails, the next round tries again.

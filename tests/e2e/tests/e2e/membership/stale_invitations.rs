@@ -31,6 +31,8 @@ fn a_peer_that_has_missed_a_rotation_takes_only_new_invitations() {
 fn a_removed_writer_earns_nobody_the_next_secret_through_a_peer_that_was_off() {
     let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
     let [rotating, behind, removed] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(rotating, "ctl secret rotate");
+    until_ok(rotating, "ctl secret retire");
     until_ok(behind, &format!("grep -q {} peer/trust.json", removed.peer.id()));
     behind.peer.stop().and_then(|()| removed.peer.stop()).unwrap();
     script(
@@ -43,6 +45,8 @@ fn a_removed_writer_earns_nobody_the_next_secret_through_a_peer_that_was_off() {
     script(removed, "ctl peers invite >token; $SERVICE -c planted init --join token").ok();
     let planted = script(removed, "grep -o '12D3[[:alnum:]]*' planted/identity.json").ok();
     behind.until("it has the voucher", || Ok(behind.rest_text("/trust")?.contains(&planted))).unwrap();
+    // The operator still sees it there.
+    script(behind, &format!("ctl peers rm --forget --force {}", removed.peer.id())).ok();
     removed.peer.stop().and_then(|()| rotating.peer.start()).unwrap();
     until_ok(rotating, "ctl peers ls --all | grep 'rotated without it'");
     assert!(!script(rotating, "ctl secret rotate --force").ok().contains(&planted));
@@ -105,6 +109,7 @@ fn a_writer_that_is_off_outlasts_the_removal_of_its_inviter() {
         || Ok(listed().split(away.id()).nth(1).is_some_and(|rest| rest.contains("it was invited")));
     founder.until("it has the voucher", has_voucher).unwrap();
     ctl(&successor, &["peers", "rm", "--forget", "--force", founder.peer.id()]).ok();
+    assert_eq!(ctl(&successor, &["backup", founder.path("saved").to_str().unwrap()]).code, 4);
     assert!(!listed().contains("rotated without it"), "{}", listed());
     assert!(ctl(&successor, &["secret", "rotate", "--force"]).ok().contains(away.id()));
 }

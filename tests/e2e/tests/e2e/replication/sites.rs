@@ -150,6 +150,10 @@ fn a_policy_holds_for_uploads_shards_versions_and_drains_until_it_is_changed() {
     run(&format!("ctl pin add --wait --name again {whole}")).ok();
     run("ctl add --wait whole; ctl add --full --local --replication 3 whole; ctl add --full --replication 2 --chunker size-50000 sharded").ok();
     run("ctl add --full --shard --shard-size 100000 --replication 2 whole").ok();
+    run("ctl add --full --shard --shard-size 150000 --chunker size-50000 sharded").ok();
+    run("ctl policy set two --replication 2; ctl config set default_policy=two; ctl add whole; ctl config unset default_policy").ok();
+    let proxy = port_in(&first.peer, PROXY).unwrap();
+    run(&format!("ctl get --car -o car {whole}; curl -s -F file=@car http://127.0.0.1:{proxy}/api/v0/dag/import; exit 1")).fails_with("send it to a peer that eu-only allows");
     run(&format!("echo other >other; ctl pin update $(ctl add -Q --replication 1 other) {whole}")).ok();
     run(&format!("ctl publish archive /ipfs/{sharded}; ctl pin rm {sharded}")).ok();
     assert_eq!(run("ctl pin ls --policy eu-only").ok().lines().count(), 4);
@@ -260,4 +264,21 @@ fn totals_count_the_blocks_of_versions_once_beside_other_pins() {
     let bytes = &totals["bytes"];
     let counted = [&bytes["logical"], &bytes["stored"], &bytes["policies"]["eastern"]["stored"]];
     assert_eq!(counted.map(|value| value.as_u64().unwrap() / 100_000), [90, 150, 30], "{bytes}");
+}
+
+#[test]
+fn content_without_a_policy_grows_beyond_the_peers_that_a_policy_allows() {
+    let sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB")]);
+    let first = &sites.cluster.members[0];
+    let commands = format!(
+        "ctl policy set eu-only --only group=eu --replication 1; head -c 9000000 /dev/urandom >file
+        ctl add --wait --replication 1 --allocations {} file >/dev/null; echo more >>file
+        ctl add -Q --full --wait --shard --replication 2 file; echo more >>file; ctl add -Q --full --wait file",
+        sites.cluster.id(1)
+    );
+    let roots = script(first, &commands).ok();
+    let file = fs::read(first.path("file")).unwrap();
+    sites.cluster.members[1].peer.freeze(true).unwrap();
+    let stored = Vec::from_iter(roots.lines().map(|root| first.stored(root).unwrap()));
+    assert!(stored == [&file[..file.len() - 5], &file]);
 }
