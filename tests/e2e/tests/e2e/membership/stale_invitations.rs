@@ -109,7 +109,20 @@ fn a_writer_that_is_off_outlasts_the_removal_of_its_inviter() {
         || Ok(listed().split(away.id()).nth(1).is_some_and(|rest| rest.contains("it was invited")));
     founder.until("it has the voucher", has_voucher).unwrap();
     ctl(&successor, &["peers", "rm", "--forget", "--force", founder.peer.id()]).ok();
-    assert_eq!(ctl(&successor, &["backup", founder.path("saved").to_str().unwrap()]).code, 4);
     assert!(!listed().contains("rotated without it"), "{}", listed());
     assert!(ctl(&successor, &["secret", "rotate", "--force"]).ok().contains(away.id()));
+}
+
+#[test]
+fn a_newcomers_backup_names_a_writer_that_only_others_have_met() {
+    let mut cluster = Cluster::start("crdt", &[Node; 3], &WATCHFUL).unwrap();
+    let [inviting, _, away] = &mut cluster.members[..] else { unreachable!() };
+    until_ok(inviting, &format!("grep -q {} peer/trust.json", away.peer.id()));
+    away.peer.stop().unwrap();
+    inviting.until_offers(2).unwrap();
+    let newcomer = join(inviting, "newcomer", &inviting.ctl(&["peers", "invite"]).unwrap());
+    let back_up = || ctl(&newcomer, &["backup", inviting.path("saved").to_str().unwrap()]);
+    // It is refused until the newcomer has caught up.
+    inviting.until("it takes a backup", || Ok(back_up().code != 2)).unwrap();
+    back_up().fails_with("PARTIAL");
 }

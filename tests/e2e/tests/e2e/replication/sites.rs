@@ -271,7 +271,7 @@ fn content_without_a_policy_grows_beyond_the_peers_that_a_policy_allows() {
     let sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB")]);
     let first = &sites.cluster.members[0];
     let commands = format!(
-        "ctl policy set eu-only --only group=eu --replication 1; head -c 9000000 /dev/urandom >file
+        "ctl policy set eu-only --only group=eu --replication 1 >/dev/null; head -c 9000000 /dev/urandom >file
         ctl add --wait --replication 1 --allocations {} file >/dev/null; echo more >>file
         ctl add -Q --full --wait --shard --replication 2 file; echo more >>file; ctl add -Q --full --wait file",
         sites.cluster.id(1)
