@@ -90,6 +90,7 @@ impl AddApi for UploadService {
         };
         let (reports, receiver) = mpsc::channel(REPORTS);
         let mut upload = Upload::new(self.clone(), request, reservation, reports.clone());
+        upload.may_hide_a_policy = may_hide_a_policy;
         upload.known = may_hide_a_policy.then(KnownBlocks::default);
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {

@@ -88,7 +88,6 @@ impl Health {
         let members = roster.members();
         let silent = async move {
             let mut peers = BTreeSet::from_iter(sync_status.writers().await.into_keys());
-            peers.retain(|peer| !roster.is_visitor(peer));
             peers.extend(pinset.holders().await?);
             // These count as no writers, but their vouchers stay until the operator removes them.
             peers.extend(roster.rows().trusted().filter(|peer| roster.is_shut_out(peer)));

@@ -143,7 +143,7 @@ impl Upload {
     async fn on_header(&mut self, root: Option<LongCid>) -> Result<(), ApiError> {
         self.has_whole_roots |= root.is_none();
         if let Some(root) = root.as_ref().and_then(cid_format::shorten) {
-            Box::pin(self.follow_policy_of(&[root])).await?;
+            Box::pin(self.follow_policy_of(&root)).await?;
             self.join_holders(&root).await?;
         }
         if self.request.incremental.is_some() { self.report_allocations().await } else { Ok(()) }

@@ -46,6 +46,8 @@ pub(super) struct Upload {
     pub(super) shards: Option<Box<ShardedUpload>>,
     /// While the upload may still turn out to be a pin with a policy.
     pub(super) known: Option<KnownBlocks>,
+    /// Whether that holds for each of its roots anew.
+    pub(super) may_hide_a_policy: bool,
     /// Whether this peer has left out blocks for that reason.
     pub(super) has_left_out: bool,
     in_transit: UploadInTransit,
@@ -85,6 +87,7 @@ impl Upload {
             delivery: None,
             shards: None,
             known: None,
+            may_hide_a_policy: false,
             has_left_out: false,
             sent,
             sent_bytes: 0,
@@ -136,7 +139,7 @@ impl Upload {
             AddFormat::Files => self.add_files(importer, pieces).await?,
             AddFormat::Car => self.add_car(pieces).await?,
         }
-        if self.known.is_some() || self.has_left_out {
+        if self.may_hide_a_policy {
             Box::pin(self.conclude_known()).await?;
         }
         self.finish().await
@@ -177,7 +180,7 @@ impl Upload {
     }
 
     /// Counts more bytes of the content, also against a tenant's quota.
-    async fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
+    pub(super) async fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
         self.sent_bytes += bytes;
         let Some(reservation) = &mut self.reservation else { return Ok(()) };
         reservation.grow(bytes).await.map_err(|error| with_whole_size(error, self.request.size))
@@ -353,6 +356,9 @@ impl ImportSink for Upload {
             Imported::Block(block) => self.send([block]).await,
             Imported::Read(path, bytes) => self.report_read(&path, bytes).await,
             Imported::Entry(path, link) => {
+                if self.may_hide_a_policy && !self.request.wrap && !path.contains(&b'/') {
+                    Box::pin(self.end_root(&link.cid)).await?;
+                }
                 self.report_entry(path, link.cid.to_string(), link.cumulative_size, 0).await
             }
         }

@@ -153,6 +153,7 @@ fn a_policy_holds_for_uploads_shards_versions_and_drains_until_it_is_changed() {
     run("ctl add --full --shard --shard-size 150000 --chunker size-50000 sharded").ok();
     run("ctl policy set two --replication 2; ctl config set default_policy=two; ctl add whole; ctl config unset default_policy").ok();
     let proxy = port_in(&first.peer, PROXY).unwrap();
+    run(&format!("echo new >new; curl -s -F file=@new -F file=@whole 'http://127.0.0.1:{proxy}/api/v0/add?stream-channels=false'; exit 1")).fails_with("add it alone");
     run(&format!("ctl get --car -o car {whole}; curl -s -F file=@car http://127.0.0.1:{proxy}/api/v0/dag/import; exit 1")).fails_with("send it to a peer that eu-only allows");
     run(&format!("echo other >other; ctl pin update $(ctl add -Q --replication 1 other) {whole}")).ok();
     run(&format!("ctl publish archive /ipfs/{sharded}; ctl pin rm {sharded}")).ok();
@@ -271,7 +272,7 @@ fn content_without_a_policy_grows_beyond_the_peers_that_a_policy_allows() {
     let sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB")]);
     let first = &sites.cluster.members[0];
     let commands = format!(
-        "ctl policy set eu-only --only group=eu --replication 1 >/dev/null; head -c 9000000 /dev/urandom >file
+        "ctl policy set eu-only --only group=eu --replication 1 >/dev/null; head -c 20000000 /dev/urandom >file
         ctl add --wait --replication 1 --allocations {} file >/dev/null; echo more >>file
         ctl add -Q --full --wait --shard --replication 2 file; echo more >>file; ctl add -Q --full --wait file",
         sites.cluster.id(1)
