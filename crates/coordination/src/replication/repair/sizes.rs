@@ -28,6 +28,9 @@ const SIZES_LIMIT: Duration = Duration::from_mins(2);
 /// A verdict waits only so long for sizes.
 const VERDICT_WAITS: Duration = Duration::from_millis(500);
 
+/// With more pins on a peer, it could not read them in that time.
+const MAX_PINS_FOR_VERDICT: u64 = 20_000;
+
 /// A growth over a shorter time says nothing.
 const LEAST_WINDOW: Duration = Duration::from_mins(1);
 
@@ -202,12 +205,14 @@ impl RepairService {
         })
     }
 
-    /// Fills in the bytes that each supposed loss would take. The peers read their pins for that only if some are at risk.
+    /// Fills in the bytes that each supposed loss would take. The peers read their pins for that only if some are at risk, and
+    /// if that is quick. Otherwise the mean size of their pins counts.
     pub(super) async fn add_bytes_at_risk(&self, health: &mut ContentHealth) {
         let asked_costs_pins =
             health.without.as_ref().is_some_and(|loss| loss.pins + loss.single_site_pins > 0);
         let is_needed = asked_costs_pins || health.sites.iter().any(|(_, loss)| loss.pins > 0);
-        let measured = if is_needed {
+        let is_quick = health.peers.iter().all(|peer| peer.pins <= MAX_PINS_FOR_VERDICT);
+        let measured = if is_needed && is_quick {
             timeout(VERDICT_WAITS, self.measure()).await.ok().and_then(Result::ok)
         } else {
             None
@@ -216,7 +221,15 @@ impl RepairService {
         for loss in health.sites.iter_mut().map(|(_, loss)| loss).chain(&mut health.without) {
             loss.bytes = match loss.pins + loss.single_site_pins {
                 0 => Some(0),
-                _ => measured.as_ref().map(|measured| measured.only_on(&loss.peers)),
+                _ if let Some(measured) = &measured => Some(measured.only_on(&loss.peers)),
+                pins => {
+                    let lost =
+                        || health.peers.iter().filter(|peer| peer.is_up && loss.peers.contains(&peer.peer));
+                    let bytes = lost().map(|peer| peer.bytes).fold(0, u64::saturating_add);
+                    bytes
+                        .checked_div(lost().map(|peer| peer.pins).sum())
+                        .map(|mean| mean.saturating_mul(pins))
+                }
             };
         }
     }
