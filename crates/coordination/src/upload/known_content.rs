@@ -7,6 +7,7 @@ use super::{UploadService, session::Upload};
 use crate::delivery::Destinations;
 use cluster_core::{
     Cid, Pin, PinKey,
+    claims::Owner,
     ports::{add_api::Asked, cluster_api::ApiError},
     shards,
 };
@@ -142,7 +143,12 @@ impl Upload {
                 let mut request = self.request.clone();
                 request.pin.set_policy(pin.options.policy());
                 request.pin.replication = pin.options.replication;
-                self.destinations = Some(Destinations::choose(&self.adding, &request, &pin.allocations)?);
+                let chosen = Destinations::choose(&self.adding, &request, &pin.allocations);
+                if chosen.is_err() {
+                    // This refusal names the peers that were ruled out.
+                    self.adding.roster.apply_policy(&Owner::Operator, &mut request.pin, None)?;
+                }
+                self.destinations = Some(chosen?);
             }
         }
         self.send_held().await
