@@ -146,7 +146,7 @@ async fn time_pins(client: &Client, first: u64, count: u64, policy: Option<&str>
     let pin = async |number| {
         drop(
             client
-                .pin(&IpfsPath::parse(&made_up_cid(number).unwrap().to_string()).unwrap(), &options)
+                .pin(&IpfsPath::parse(&format!("/ipfs/{}", made_up_cid(number).unwrap())).unwrap(), &options)
                 .await
                 .unwrap(),
         )
