@@ -253,6 +253,7 @@ impl Peer {
         records.resolver.join(Arc::downgrade(&records) as _);
         let adding = UploadService {
             offers: Arc::default(),
+            scratch: config.scratch.clone(),
             sharding: sharding.clone(),
             content: deps.content.clone(),
             claims: claims.clone(),

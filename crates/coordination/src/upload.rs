@@ -4,10 +4,12 @@
 pub(crate) mod block_release;
 mod car_upload;
 mod destinations;
-mod known_content;
+mod held_blocks;
+mod holding_back;
 pub(crate) mod offers;
 mod other_holders;
 pub(crate) mod receiver;
+mod restricted_pins;
 mod roots;
 mod session;
 mod spare_copies;
@@ -27,10 +29,10 @@ use cluster_core::{
 use cluster_fetch::ContentReader;
 use cluster_import::Importer;
 use futures_util::{StreamExt, stream};
-use known_content::KnownBlocks;
+use holding_back::Undecided;
 use offers::Offers;
 use session::Upload;
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 use tokio::sync::mpsc;
 
 /// Number of reports (progress updates and added entries) buffered for the client. The upload pauses while the buffer
@@ -47,6 +49,8 @@ pub(crate) struct UploadService {
     pub(crate) content: Arc<ContentReader>,
     pub(crate) offers: Arc<Offers>,
     pub(crate) sharding: Arc<Sharding>,
+    /// The folder for temporary files.
+    pub(crate) scratch: PathBuf,
 }
 
 impl AddApi for UploadService {
@@ -91,7 +95,7 @@ impl AddApi for UploadService {
         let (reports, receiver) = mpsc::channel(REPORTS);
         let mut upload = Upload::new(self.clone(), request, reservation, reports.clone());
         upload.may_hide_a_policy = may_hide_a_policy;
-        upload.known = may_hide_a_policy.then(KnownBlocks::default);
+        upload.undecided = may_hide_a_policy.then(Undecided::default);
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
             if let Err(error) = Box::pin(upload.run(importer, pieces)).await {

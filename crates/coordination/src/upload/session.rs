@@ -1,6 +1,6 @@
 //! Runs one add request: reads the uploaded data, distributes the blocks and pins the roots.
 
-use super::{UploadService, known_content::KnownBlocks};
+use super::{UploadService, holding_back::Undecided};
 use crate::{
     delivery::{Delivered, Delivery, Destinations, spare_copies::Received},
     ownership::claims::UploadedRoot,
@@ -32,28 +32,32 @@ const KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// The files, folders and symlinks that a client sends.
 pub(super) type Pieces = BoxStream<'static, Result<AddPiece, AddInputError>>;
 
+type Reports = mpsc::Sender<Result<AddReport, ApiError>>;
+
 /// The state of an add request in progress.
 pub(super) struct Upload {
     pub(super) adding: UploadService,
     pub(super) request: AddRequest,
     /// For a tenant.
     reservation: Option<Box<dyn Reservation>>,
-    reports: mpsc::Sender<Result<AddReport, ApiError>>,
+    reports: Reports,
     /// The peers that get the blocks and the pin, chosen lazily on first use.
     pub(super) destinations: Option<Destinations>,
     delivery: Option<Delivery>,
     /// Takes the blocks in place of `delivery`.
     pub(super) shards: Option<Box<ShardedUpload>>,
     /// While the upload may still turn out to be a pin with a policy.
-    pub(super) known: Option<KnownBlocks>,
+    pub(super) undecided: Option<Undecided>,
     /// Whether that holds for each of its roots anew.
     pub(super) may_hide_a_policy: bool,
     /// Whether this peer has left out blocks for that reason.
     pub(super) has_left_out: bool,
     in_transit: UploadInTransit,
-    /// The CIDs of the last two blocks sent, used to skip duplicates. A file of zeros, for instance, yields the same
-    /// block many times.
-    sent: [Option<LongCid>; 2],
+    /// The CIDs of the last two blocks, used to skip duplicates. A file of zeros, for instance, yields the same block many
+    /// times.
+    latest: [Option<LongCid>; 2],
+    /// Whether any block has gone to the receivers.
+    has_sent: bool,
     sent_bytes: u64,
     /// Whether each root stands for a whole DAG. That of a CAR file may have its blocks in several uploads.
     pub(super) has_whole_roots: bool,
@@ -71,10 +75,8 @@ impl Upload {
         adding: UploadService,
         request: AddRequest,
         reservation: Option<Box<dyn Reservation>>,
-        reports: mpsc::Sender<Result<AddReport, ApiError>>,
+        reports: Reports,
     ) -> Self {
-        let sent = [None; 2];
-        let roots = Vec::new();
         Self {
             in_transit: adding.content.begin_upload(),
             has_whole_roots: request.format == AddFormat::Files || request.is_version,
@@ -86,12 +88,13 @@ impl Upload {
             destinations: None,
             delivery: None,
             shards: None,
-            known: None,
+            undecided: None,
             may_hide_a_policy: false,
             has_left_out: false,
-            sent,
+            latest: [None; 2],
+            has_sent: false,
             sent_bytes: 0,
-            roots,
+            roots: Vec::new(),
             last: None,
         }
     }
@@ -131,7 +134,7 @@ impl Upload {
             self.join_holders(&pin).await?;
         }
         let is_large_version = self.request.is_version && self.request.size > Some(SMALL_PIN);
-        if is_large_version && !self.request.only_hash && self.known.is_none() {
+        if is_large_version && !self.request.only_hash && self.undecided.is_none() {
             // The streams to distant holders open while the first blocks arrive.
             self.start_delivery().await?;
         }
@@ -140,7 +143,7 @@ impl Upload {
             AddFormat::Car => self.add_car(pieces).await?,
         }
         if self.may_hide_a_policy {
-            Box::pin(self.conclude_known()).await?;
+            Box::pin(self.end_holding_back()).await?;
         }
         self.finish().await
     }
@@ -161,17 +164,18 @@ impl Upload {
         }
         for block in blocks {
             self.adding.roster.takedowns.check(&block.cid)?;
-            self.send_unless_known(block).await?;
+            if self.latest.contains(&Some(block.cid)) {
+                continue;
+            }
+            self.latest = [Some(block.cid), self.latest[0]];
+            self.charge(block.data.len() as u64).await?;
+            self.hold_or_forward(block).await?;
         }
         Ok(())
     }
 
     pub(super) async fn forward(&mut self, Block { cid, data }: Block) -> Result<(), ApiError> {
-        if self.sent.contains(&Some(cid)) {
-            return Ok(());
-        }
-        self.sent = [Some(cid), self.sent[0]];
-        self.charge(data.len() as u64).await?;
+        self.has_sent = true;
         self.in_transit.note(&cid);
         match &mut self.shards {
             Some(shards) => Box::pin(shards.push(Block { cid, data })).await,
@@ -180,7 +184,7 @@ impl Upload {
     }
 
     /// Counts more bytes of the content, also against a tenant's quota.
-    pub(super) async fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
+    async fn charge(&mut self, bytes: u64) -> Result<(), ApiError> {
         self.sent_bytes += bytes;
         let Some(reservation) = &mut self.reservation else { return Ok(()) };
         reservation.grow(bytes).await.map_err(|error| with_whole_size(error, self.request.size))
@@ -264,6 +268,11 @@ impl Upload {
         self.report(AddReport::Read { path: path.to_vec(), bytes }).await
     }
 
+    /// Returns where the lines go that keep the connection alive. The clients of Go's plain uploads expect none.
+    pub(super) fn keep_alive_lines(&self) -> Option<Reports> {
+        self.request.incremental.map(|_| self.reports.clone())
+    }
+
     async fn report(&self, report: AddReport) -> Result<(), ApiError> {
         self.reports.send(Ok(report)).await.map_err(|_| ApiError::Stopping)
     }
@@ -283,12 +292,13 @@ impl Upload {
             let text = "an entry is so small that its CID holds the content, and this CID is too long to be pinned: use a lower inline-limit";
             return Err(ApiError::BadImport(text.to_owned()));
         }
+        let lines = self.keep_alive_lines();
         if let (Some(shards), Some([(root, size)])) = (&mut self.shards, pinned.as_deref()) {
             let mut uploaded = UploadedRoot::of_add(*root, &self.request);
             uploaded.size = *size;
             uploaded.uploaded = if size.is_none() { self.sent_bytes } else { 0 };
             let finishing = Box::pin(shards.finish(uploaded, self.is_sparse, &mut last));
-            keeping_alive(finishing, &self.request, &self.reports).await?;
+            keeping_alive(finishing, lines).await?;
             self.shards = None;
             self.reservation = None;
             return self.report(AddReport::Added(last)).await;
@@ -329,15 +339,13 @@ impl Upload {
         let roots = Vec::from_iter(self.roots.iter().map(|(cid, _)| *cid));
         for cid in roots.iter().copied() {
             // A stream without blocks is an error.
-            if self.sent[0].is_some() || (!self.is_sparse && cid_format::inlined(&cid).is_none()) {
+            if self.has_sent || (!self.is_sparse && cid_format::inlined(&cid).is_none()) {
                 self.deliver(UploadMessage::Root { cid, is_partial }).await?;
             }
         }
         let destinations = self.destinations()?.clone();
         let mut delivered = match self.delivery.take() {
-            Some(delivery) if self.sent[0].is_some() || !self.is_sparse => {
-                delivery.finish(self.is_sparse).await?
-            }
+            Some(delivery) if self.has_sent || !self.is_sparse => delivery.finish(self.is_sparse).await?,
             _ if self.is_sparse => {
                 Delivered { complete: 0, partial: destinations.receivers.clone(), destinations }
             }
@@ -345,7 +353,7 @@ impl Upload {
             _ => Delivered { complete: destinations.receivers.len(), partial: Vec::new(), destinations },
         };
         let assembling = delivered.assemble(&self.adding.roster, &roots);
-        let measured = keeping_alive(assembling, &self.request, &self.reports).await?;
+        let measured = keeping_alive(assembling, self.keep_alive_lines()).await?;
         self.charge(measured.unwrap_or(0).saturating_sub(self.sent_bytes)).await.map(|()| delivered)
     }
 }
@@ -365,22 +373,19 @@ impl ImportSink for Upload {
     }
 }
 
-/// Awaits `work`, and sends the client a line every [`KEEP_ALIVE`]. Those of Go's plain uploads expect none.
-async fn keeping_alive<T>(
+/// Awaits `work`, and sends one of the `lines` every [`KEEP_ALIVE`].
+pub(super) async fn keeping_alive<T>(
     work: impl Future<Output = Result<T, ApiError>>,
-    request: &AddRequest,
-    reports: &mpsc::Sender<Result<AddReport, ApiError>>,
+    lines: Option<Reports>,
 ) -> Result<T, ApiError> {
+    let Some(lines) = lines else { return work.await };
     let mut work = pin!(work);
     loop {
-        match timeout(KEEP_ALIVE, &mut work).await {
-            Ok(outcome) => return outcome,
-            Err(_) if request.incremental.is_none() => {}
-            Err(_) => {
-                let line = AddReport::Read { path: Vec::new(), bytes: 0 };
-                reports.send(Ok(line)).await.map_err(|_| ApiError::Stopping)?;
-            }
+        if let Ok(outcome) = timeout(KEEP_ALIVE, &mut work).await {
+            return outcome;
         }
+        let line = AddReport::Read { path: Vec::new(), bytes: 0 };
+        lines.send(Ok(line)).await.map_err(|_| ApiError::Stopping)?;
     }
 }
 

@@ -15,6 +15,8 @@ mod peer_names;
 mod pinset;
 mod printing;
 mod replaced_output;
+#[cfg(unix)]
+mod sealed_queue;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod sorter;
@@ -47,6 +49,8 @@ pub use peer_names::{note_peer_name, peer_name};
 pub use pinset::{Effects, Group, GroupFailed, Pinset, start_pinset};
 pub use printing::print;
 pub use replaced_output::{OldFile, has_content, make_way_for_output};
+#[cfg(unix)]
+pub use sealed_queue::SealedQueue;
 pub use sorter::{KeyedRow, SortKey, SortedRows, Sorter};
 pub use spawn::{block_on, blocking, blocking_with_waits, spawn, with_blocking_threads};
 pub use spawned::{Spawned, TaskGone};

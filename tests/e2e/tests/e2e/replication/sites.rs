@@ -8,6 +8,7 @@ use cluster_testkit::{
         Holder::{self, Kubo, Node},
         port_in,
     },
+    small_disk::SmallDisk,
 };
 use serde_json::Value;
 use std::fs;
@@ -267,19 +268,59 @@ fn totals_count_the_blocks_of_versions_once_beside_other_pins() {
     assert_eq!(counted.map(|value| value.as_u64().unwrap() / 100_000), [90, 150, 30], "{bytes}");
 }
 
+/// Writes more than a peer holds back in memory.
+const LARGE_SECRET: &str = "{ echo patient record; head -c 20000000 /dev/urandom; } >file";
+const EU_ONLY: &str = "ctl policy set eu-only --only group=eu --replication 1 >/dev/null";
+
 #[test]
 fn content_without_a_policy_grows_beyond_the_peers_that_a_policy_allows() {
     let sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB")]);
     let first = &sites.cluster.members[0];
     let commands = format!(
-        "ctl policy set eu-only --only group=eu --replication 1 >/dev/null; head -c 20000000 /dev/urandom >file
-        ctl add --wait --replication 1 --allocations {} file >/dev/null; echo more >>file
-        ctl add -Q --full --wait --shard --replication 2 file; echo more >>file; ctl add -Q --full --wait file",
-        sites.cluster.id(1)
+        "{EU_ONLY}; {LARGE_SECRET}; ctl add --wait --policy eu-only file >/dev/null; echo more >>file
+        ctl add -Q --full --wait --shard --replication 2 file; echo more >>file; ctl add -Q --full --wait file"
     );
     let roots = script(first, &commands).ok();
     let file = fs::read(first.path("file")).unwrap();
     sites.cluster.members[1].peer.freeze(true).unwrap();
     let stored = Vec::from_iter(roots.lines().map(|root| first.stored(root).unwrap()));
     assert!(stored == [&file[..file.len() - 5], &file]);
+}
+
+#[test]
+fn a_large_upload_follows_the_policy_of_its_pin_while_no_running_peer_has_the_blocks() {
+    let mut sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Kubo, "1GB")]);
+    // The pin is there before its content.
+    let commands = format!(
+        "{EU_ONLY}; {LARGE_SECRET}; proxy=http://127.0.0.1:{}/api/v0
+        root=$(curl -s -F file=@file \"$proxy/add?only-hash=true\" | grep -o 'Qm[0-9A-Za-z]*')
+        ctl pin add --no-status --policy eu-only $root; ctl add --wait --replication 1 file",
+        port_in(&sites.cluster.members[0].peer, PROXY).unwrap()
+    );
+    script(&sites.cluster.members[0], &commands).ok();
+    assert!(!stores_secret(&sites, 0));
+
+    sites.cluster.members[1].peer.kill().unwrap();
+    let first = &sites.cluster.members[0];
+    assert_ne!(script(first, "ctl add --full --replication 1 file").code, 0);
+    assert!(!stores_secret(&sites, 0));
+    let other = script(first, "head -c 40000000 /dev/urandom >other; ctl add -Q --replication 1 other").ok();
+    assert!(first.stored(&other).unwrap() == fs::read(first.path("other")).unwrap());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn without_room_to_hold_an_upload_back_stored_blocks_are_left_out_and_others_are_refused() {
+    let disk = SmallDisk::mount(160).unwrap();
+    let mut sites = Sites::start("crdt", &[("eu", Node, "1GB")]);
+    let base = disk.folder().join("peer");
+    let abroad = sites.cluster.make_in(Some(&base), Node, &[("CLUSTER_TAGS_TAGS", "group:us")]).unwrap();
+    let abroad = sites.cluster.members[0].admit(abroad).unwrap();
+    abroad.until_offers(2).unwrap();
+    script(&abroad, &format!("{EU_ONLY}; {LARGE_SECRET}; ctl add --wait --policy eu-only file")).ok();
+    disk.fill(70 << 20).unwrap();
+    script(&abroad, "ctl add --full --replication 1 file").ok();
+    sites.cluster.members[0].peer.kill().unwrap();
+    script(&abroad, "ctl add --full --replication 1 file").fails_with("name a policy");
+    assert_eq!(script(&abroad, &format!("grep -rqa 'patient record' {}/blocks", base.display())).code, 1);
 }
