@@ -33,7 +33,10 @@ use cluster_core::{
     metric::TAG_PREFIX,
     peer_state::{PeerState, Ping},
     policy::Policies,
-    ports::{Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError},
+    ports::{
+        Consensus, Network, PeerCalls, Rpc, cluster_api::ApiError, consensus::RaftRole, rpc::CallError,
+        swarm::KnownPeer,
+    },
     tables::{Collaborative, Drains, Follows, Retired, Rows, Tenants, Tokens},
     tenant::Tenant,
     trust::TrustSet,
@@ -396,11 +399,25 @@ impl Roster {
         peers
     }
 
+    /// Lists the peers that are connected or have a known address, without those that only visit. The others would hear of such a
+    /// visitor as a writer, and wait for it ever after.
+    pub(crate) fn met(&self) -> Vec<PeerId> {
+        let may_stay = |peer: &KnownPeer| {
+            !peer.connected || self.is_rust_peer(&peer.id) || !self.network.addresses_of(&peer.id).is_empty()
+        };
+        self.network.known_peers().into_iter().filter(may_stay).map(|peer| peer.id).collect()
+    }
+
     /// Lists the writers that this peer has any trace of, running or not. `holders` are those of the pinset.
     pub(crate) fn known_writers(&self, holders: impl IntoIterator<Item = PeerId>) -> BTreeSet<PeerId> {
         let rows = self.rows();
-        let met = self.network.known_peers().into_iter().map(|peer| peer.id);
-        let all = met.chain(holders).chain(self.trust.named()).chain(rows.trusted()).chain(self.running());
+        let all = self
+            .met()
+            .into_iter()
+            .chain(holders)
+            .chain(self.trust.named())
+            .chain(rows.trusted())
+            .chain(self.running());
         all.filter(|peer| self.is_writer(peer) && !self.is_shut_out(peer)).collect()
     }
 

@@ -146,8 +146,13 @@ impl SyncStatus {
             true => roster.members().into_iter().collect(),
             false => {
                 let holders = self.pinset.holders().await.unwrap_or_default();
-                let met = self.network.known_peers().into_iter().map(|peer| peer.id);
-                met.chain(holders).chain(roster.running()).chain(self.state.heard_of.lock().clone()).collect()
+                roster
+                    .met()
+                    .into_iter()
+                    .chain(holders)
+                    .chain(roster.running())
+                    .chain(self.state.heard_of.lock().clone())
+                    .collect()
             }
         };
         let writers = candidates
