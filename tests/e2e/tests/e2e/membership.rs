@@ -11,4 +11,5 @@ mod rotation;
 mod rpc_table;
 mod stale_invitations;
 mod untrusted;
+mod visitors;
 mod volunteers;
