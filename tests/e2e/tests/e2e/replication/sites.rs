@@ -312,15 +312,16 @@ fn a_large_upload_follows_the_policy_of_its_pin_while_no_running_peer_has_the_bl
 #[ignore = "needs root"]
 fn without_room_to_hold_an_upload_back_stored_blocks_are_left_out_and_others_are_refused() {
     let disk = SmallDisk::mount(160).unwrap();
-    let mut sites = Sites::start("crdt", &[("eu", Node, "1GB")]);
+    let mut cluster = Cluster::new(&ENVIRONMENT).unwrap();
     let base = disk.folder().join("peer");
-    let abroad = sites.cluster.make_in(Some(&base), Node, &[("CLUSTER_TAGS_TAGS", "group:us")]).unwrap();
-    let abroad = sites.cluster.members[0].admit(abroad).unwrap();
-    abroad.until_offers(2).unwrap();
-    script(&abroad, &format!("{EU_ONLY}; {LARGE_SECRET}; ctl add --wait --policy eu-only file")).ok();
+    let abroad = cluster.make_in(Some(&base), Node, &[("CLUSTER_TAGS_TAGS", "group:us")]).unwrap();
+    cluster.members.push(abroad.started().unwrap());
+    cluster.add_peer(Node, &[("CLUSTER_TAGS_TAGS", "group:eu")]).unwrap();
+    let [abroad, holder] = &mut cluster.members[..] else { panic!() };
+    script(abroad, &format!("{EU_ONLY}; {LARGE_SECRET}; ctl add --wait --policy eu-only file")).ok();
     disk.fill(70 << 20).unwrap();
-    script(&abroad, "ctl add --full --replication 1 file").ok();
-    sites.cluster.members[0].peer.kill().unwrap();
-    script(&abroad, "ctl add --full --replication 1 file").fails_with("name a policy");
-    assert_eq!(script(&abroad, &format!("grep -rqa 'patient record' {}/blocks", base.display())).code, 1);
+    script(abroad, "ctl add --full --replication 1 file").ok();
+    holder.peer.kill().unwrap();
+    script(abroad, "ctl add --full --replication 1 file").fails_with("name a policy");
+    assert_eq!(script(abroad, &format!("grep -rqa 'patient record' {}/blocks", base.display())).code, 1);
 }
