@@ -21,17 +21,17 @@ use cluster_core::{
     Cid, PinOptions,
     ports::{
         AddApi, BoxFuture, BoxStream,
-        add_api::{AddFormat, AddInputError, AddPiece, AddReport, AddRequest, Asked},
+        add_api::{AddFormat, AddReport, AddRequest, Asked},
         cluster_api::ApiError,
         content::LongCid,
     },
 };
 use cluster_fetch::ContentReader;
 use cluster_import::Importer;
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use holding_back::Undecided;
 use offers::Offers;
-use session::Upload;
+use session::{Pieces, Upload};
 use std::{path::PathBuf, sync::Arc};
 use tokio::sync::mpsc;
 
@@ -53,12 +53,10 @@ pub(crate) struct UploadService {
     pub(crate) scratch: PathBuf,
 }
 
-impl AddApi for UploadService {
-    fn add(
-        &self,
-        mut request: AddRequest,
-        pieces: BoxStream<'static, Result<AddPiece, AddInputError>>,
-    ) -> Result<BoxStream<'static, Result<AddReport, ApiError>>, ApiError> {
+type ReportStream = BoxStream<'static, Result<AddReport, ApiError>>;
+
+impl UploadService {
+    fn begin(&self, mut request: AddRequest, pieces: Pieces) -> Result<ReportStream, ApiError> {
         if !request.only_hash {
             self.roster.check_may_write()?;
         }
@@ -71,10 +69,11 @@ impl AddApi for UploadService {
             ));
         }
         request.is_sharded &= !request.only_hash;
-        let may_hide_a_policy = !request.only_hash && self.roster.may_hide_a_policy(&request.pin);
+        let names_policy = request.pin.policy_entry().is_some();
         if !request.only_hash {
             self.roster.apply_policy(&request.by.owner(), &mut request.pin, None)?;
         }
+        let may_hide_a_policy = !request.only_hash && self.roster.policies().any_restricts_beside(request.pin.policy());
         if request.is_sharded {
             crate::sharding::check_upload(&request)?;
         }
@@ -95,6 +94,7 @@ impl AddApi for UploadService {
         let (reports, receiver) = mpsc::channel(REPORTS);
         let mut upload = Upload::new(self.clone(), request, reservation, reports.clone());
         upload.may_hide_a_policy = may_hide_a_policy;
+upload.names_policy = names_policy;
         upload.undecided = may_hide_a_policy.then(Undecided::default);
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
@@ -106,6 +106,22 @@ impl AddApi for UploadService {
         let work = stream::once(work).filter_map(|()| std::future::ready(None));
         let reports = stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver)));
         Ok(stream::select(reports, work).boxed())
+    }
+
+}
+
+impl AddApi for UploadService {
+    fn add(&self, request: AddRequest, pieces: Pieces) -> Result<ReportStream, ApiError> {
+        if request.only_hash || self.sharding.sync_status.knows_policies() {
+            return self.begin(request, pieces);
+        }
+        self.roster.check_may_write()?;
+        let this = self.clone();
+        let begun = async move {
+            this.sharding.sync_status.until_policies_are_known(&request.pin).await?;
+            this.begin(request, pieces)
+        };
+        Ok(stream::once(begun).try_flatten().boxed())
     }
 
     fn offer(
@@ -123,7 +139,7 @@ impl AddApi for UploadService {
 
     fn check_may_store_root_here(&self, root: Cid) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
-            self.restricted_pin(&root)
+            self.restricted_pin(&root, "")
                 .await?
                 .map_or(Ok(()), |pin| self.roster.check_may_store_here(&pin.options))
         })

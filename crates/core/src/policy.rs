@@ -124,6 +124,17 @@ impl Policies {
         self.named(names).any(|(_, policy)| policy.is_none_or(Policy::is_restrictive))
     }
 
+    /// Like [`Policies::restrict`], without those that are among `own`.
+    pub fn restrict_beside(&self, names: &str, own: &str) -> bool {
+        let is_own = |name: &str| own.split(',').any(|other| other == name);
+        names.split_terminator(',').any(|name| !is_own(name) && self.restrict(name))
+    }
+
+    /// Returns whether any policy that is not among `own` can rule out a peer.
+    pub fn any_restricts_beside(&self, own: &str) -> bool {
+        self.by_name.keys().any(|name| self.restrict_beside(name, own))
+    }
+
     /// Returns the factors that the policies called `names` prescribe.
     pub fn replication(&self, names: &str) -> Option<ReplicationFactors> {
         self.named(names).filter_map(|(_, policy)| policy?.replication).reduce(ReplicationFactors::at_least)

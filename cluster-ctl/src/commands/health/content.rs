@@ -5,7 +5,7 @@ use crate::{
     session::Session,
     text::{Text, amount, pins, problem_line, site_in},
 };
-use cluster_client::api_types::{ContentHealth, PeerContent, core::byte_size::ByteSize};
+use cluster_client::api_types::{ContentHealth, PeerContent};
 use indicatif::BinaryBytes;
 use serde::Serialize;
 use std::io::{self, Write};
@@ -124,7 +124,7 @@ impl Text for Fills<'_> {
             let fill = |bytes| {
                 format!(
                     "{} ({:.1} %)",
-                    ByteSize::readable(bytes, peer.capacity),
+                    BinaryBytes(bytes),
                     100.0 * bytes as f64 / peer.capacity.max(1) as f64
                 )
             };
@@ -135,7 +135,7 @@ impl Text for Fills<'_> {
                     out,
                     " | {} of {}",
                     fill(peer.bytes),
-                    ByteSize::readable(peer.capacity, peer.capacity)
+                    BinaryBytes(peer.capacity)
                 )?,
             }
             if peer.unclaimed_bytes > 0 {

@@ -2,7 +2,7 @@
 
 use super::Roster;
 use cluster_core::{
-    PeerId, Pin, PinOptions, ReplicationFactors, claims::Owner, placement::Layout, policy::Policy,
+    PeerId, Pin, PinOptions, ReplicationFactors, claims::Owner, placement::Layout, 
     ports::cluster_api::ApiError, tables::Tenants,
 };
 
@@ -55,9 +55,19 @@ impl Roster {
         self.check_peers(&layout, options.policy(), factors.needed(), &peers).map_err(refusal)
     }
 
-    /// Returns whether a request with these `options` names no policy, although its content may have one that rules out some peers.
-    pub(crate) fn may_hide_a_policy(&self, options: &PinOptions) -> bool {
-        options.policy_entry().is_none() && self.policies().by_name.values().any(Policy::is_restrictive)
+    /// Refuses to add an owner to content if the policies of all, which `shared` has, leave too few peers for its copies.
+    pub(crate) fn check_shared(&self, shared: &PinOptions) -> Result<(), ApiError> {
+        let possible = self.possible_holders();
+        let layout = self.layout_of(&possible);
+        let rule = layout.rule(shared.policy());
+        let allowed = possible.iter().filter(|peer| rule.allows(peer)).count();
+        let needed = shared.replication.needed();
+        if allowed >= needed || !self.policies().restrict(shared.policy()) {
+            return Ok(());
+        }
+        Err(refusal(format!(
+            "the same content is kept with another policy: together they need {needed} of the peers, and allow {allowed}"
+        )))
     }
 
     /// Refuses a call that stores its blocks on this peer, if the policy of their pin would rule this peer out.

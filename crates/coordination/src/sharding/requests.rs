@@ -39,17 +39,13 @@ pub(crate) struct PinsWithRoots {
 
 impl PinApi for PinsWithRoots {
     fn pin(&self, request: PinRequest) -> Answer<'_, (Pin, Etag)> {
-        match request.by.tenant.clone() {
-            Some(owner) => Box::pin(self.pin_for_tenant(owner, request, None)),
-            None if self.sharding.is_used() => Box::pin(self.pin_in(request, None)),
-            None => self.whole.pin(request),
-        }
+        self.pin_in_form(request, None)
     }
 
     fn pin_uploaded(&self, mut request: PinRequest) -> Answer<'_, ()> {
         // As in `add`: an update would replace the options of an existing pin by those of another.
         request.pin.options.pin_update = None;
-        Box::pin(async move { self.sharding.pin_whole_upload(UploadedRoot::of_pin(request)).await.map(drop) })
+        Box::pin(async move { self.sharding.sync_status.until_policies_are_known(&request.pin.options).await?; self.sharding.pin_whole_upload(UploadedRoot::of_pin(request)).await.map(drop) })
     }
 
     fn unpin(
@@ -92,10 +88,7 @@ impl PinApi for PinsWithRoots {
 
 impl ShardApi for PinsWithRoots {
     fn pin_as(&self, request: PinRequest, is_sharded: bool) -> Answer<'_, (Pin, Etag)> {
-        match request.by.tenant.clone() {
-            Some(owner) => Box::pin(self.pin_for_tenant(owner, request, Some(is_sharded))),
-            None => Box::pin(self.pin_in(request, Some(is_sharded))),
-        }
+        self.pin_in_form(request, Some(is_sharded))
     }
 
     fn parts(&self, root: PinKey) -> Answer<'_, Pages<PartCopies>> {
@@ -128,6 +121,18 @@ pub(super) fn check_recursive(pin: &Pin) -> Result<(), ApiError> {
 impl PinsWithRoots {
     fn concerns(&self, by: &Caller) -> bool {
         by.tenant.is_none() && self.sharding.is_used()
+    }
+
+    fn pin_in_form(&self, request: PinRequest, is_sharded: Option<bool>) -> Answer<'_, (Pin, Etag)> {
+        Box::pin(async move {
+            self.sharding.sync_status.until_policies_are_known(&request.pin.options).await?;
+            let pinning: Answer<'_, _> = match request.by.tenant.clone() {
+                Some(owner) => Box::pin(self.pin_for_tenant(owner, request, is_sharded)),
+                None if is_sharded.is_some() || self.sharding.is_used() => Box::pin(self.pin_in(request, is_sharded)),
+                None => self.whole.pin(request),
+            };
+            pinning.await
+        })
     }
 
     /// Without `is_sharded`, a pin keeps its form, and a new version gets that of the earlier one.
@@ -270,7 +275,7 @@ impl Sharding {
     }
 
     /// Reads the operator's pin of a CID, in either form.
-    pub(super) async fn own_pin(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
+    pub(crate) async fn own_pin(&self, key: PinKey) -> Result<Option<(Pin, Etag)>, ApiError> {
         match self.operators_root(key.clone()).await? {
             Some(record) => Ok(record.to_pin().map(|pin| (pin, record.etag()))),
             None => self.pinset.requested_by(Owner::Operator, key).await,

@@ -2,6 +2,7 @@
 //! (reference/copies.md#a-peer-that-may-be-behind). Whatever destroys content or gives a verdict asks here first.
 
 mod clocks;
+mod known_policies;
 mod lost_blocks;
 mod member_releases;
 mod stopped_writers;
@@ -80,6 +81,7 @@ pub(crate) struct State {
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
+started: Instant,
     may_listen: watch::Sender<bool>,
 }
 
@@ -92,6 +94,7 @@ impl State {
             farewells: Mutex::default(),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
+started: Instant::now(),
             may_listen: watch::Sender::new(false),
         }
     }

@@ -1,4 +1,4 @@
-//! Keeps an upload that names no policy to that of its existing pin (reference/policies.md#requests).
+//! Keeps an upload to the policy of its existing pin (reference/policies.md#requests).
 //!
 //! Only the root shows whether there is such a pin, and the root comes last. So blocks are held back until it does, or until they
 //! are proven to be other content.
@@ -9,10 +9,10 @@ use super::{
 };
 use crate::delivery::Destinations;
 use cluster_core::{
-    Cid,
+    Cid, PeerId, Pin, PinOptions,
     claims::Owner,
     ports::{
-        add_api::{Asked, MAX_OFFERED},
+        add_api::{AddRequest, Asked, MAX_OFFERED},
         cluster_api::ApiError,
     },
 };
@@ -38,7 +38,7 @@ fn too_large(error: &io::Error) -> ApiError {
 
 fn not_alone(root: &Cid) -> ApiError {
     let cause = format!(
-        "{root} is pinned with a policy, and the other files of this request are not sent by that: add it alone, or name a policy"
+        "{root} is pinned with a policy, and the other files of this request are not sent by that: add it alone"
     );
     ApiError::Impossible { what: "follow the policy", cause }
 }
@@ -59,11 +59,15 @@ impl Upload {
 
     async fn make_room(&mut self) -> Result<(), ApiError> {
         let Some(Undecided { held, .. }) = &mut self.undecided else { return Ok(()) };
-        if self.adding.are_in_no_restricted_pin(held.batch()).await? {
+        if self.adding.are_in_no_restricted_pin(held.batch(), self.request.pin.policy()).await? {
             return self.send_held().await;
         }
         let Err(no_room) = held.move_to_disk(self.adding.scratch.clone()).await else { return Ok(()) };
 
+        // The client has said where the content may go, and would have no other way to add it.
+        if self.names_policy {
+            return self.send_held().await;
+        }
         // The last resort, because the upload then fails if the peers that have these blocks stop.
         self.has_left_out = true;
         for blocks in held.take_batch().chunks(MAX_OFFERED) {
@@ -104,7 +108,7 @@ impl Upload {
         if let (Some(undecided), Some(root)) = (&mut self.undecided, cid_format::shorten(root)) {
             if let Some(first) = &undecided.restricted {
                 return Err(not_alone(first));
-            } else if self.adding.restricted_pin(&root).await?.is_some() {
+            } else if self.adding.restricted_pin(&root, self.request.pin.policy()).await?.is_some() {
                 undecided.restricted = Some(root);
                 return if undecided.is_later_root { Err(not_alone(&root)) } else { Ok(()) };
             }
@@ -126,22 +130,44 @@ impl Upload {
     /// Ends the wait for the upload's only `root`. If no block has been sent, the policy of its pin chooses the receivers.
     pub(super) async fn follow_policy_of(&mut self, root: &Cid) -> Result<(), ApiError> {
         if self.undecided.as_ref().is_some_and(|undecided| !undecided.is_later_root)
-            && let Some(pin) = self.adding.restricted_pin(root).await?
+            && let Some(pin) = self.adding.restricted_pin(root, self.request.pin.policy()).await?
         {
-            if let Some(shards) = &mut self.shards {
-                shards.follow_policy_of(&pin.options);
-            } else {
-                let mut request = self.request.clone();
-                request.pin.set_policy(pin.options.policy());
-                request.pin.replication = pin.options.replication;
-                let chosen = Destinations::choose(&self.adding, &request, &pin.allocations);
-                if chosen.is_err() {
-                    // This refusal names the peers that were ruled out.
-                    self.adding.roster.apply_policy(&Owner::Operator, &mut request.pin, None)?;
-                }
-                self.destinations = Some(chosen?);
+            let options = self.options_beside(&pin).await?;
+            match &mut self.shards {
+                Some(shards) => shards.follow_policy_of(&options),
+                None => self.destinations = Some(self.destinations_for(options, &pin.allocations)?),
             }
         }
         self.send_held().await
+    }
+
+    /// Returns the options by which the copies are placed once the upload has joined the restricted `pin`.
+    async fn options_beside(&self, pin: &Pin) -> Result<PinOptions, ApiError> {
+        let mut options = self.request.pin.clone();
+        options.replication = pin.options.replication;
+        let own = match self.request.by.owner() {
+            // A name is an owner of its own.
+            _ if self.request.is_version => None,
+            Owner::Operator => self.adding.sharding.own_pin(pin.key()).await?,
+            tenant => self.adding.pinset.requested_by(tenant, pin.key()).await?,
+        };
+        // An upload does not change the policy of its owner's pin.
+        if own.is_some_and(|(own, _)| !own.options.policy().is_empty()) {
+            options.set_policy(pin.options.policy());
+        } else {
+            options.add_policies_of(&pin.options);
+            self.adding.roster.check_shared(&options)?;
+        }
+        Ok(options)
+    }
+
+    fn destinations_for(&self, options: PinOptions, holders: &[PeerId]) -> Result<Destinations, ApiError> {
+        let mut request = AddRequest { pin: options, ..self.request.clone() };
+        let chosen = Destinations::choose(&self.adding, &request, holders);
+        if chosen.is_err() {
+            // This refusal names the peers that were ruled out.
+            self.adding.roster.apply_policy(&Owner::Operator, &mut request.pin, None)?;
+        }
+        chosen
     }
 }

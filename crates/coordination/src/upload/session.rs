@@ -46,11 +46,13 @@ pub(super) struct Upload {
     delivery: Option<Delivery>,
     /// Takes the blocks in place of `delivery`.
     pub(super) shards: Option<Box<ShardedUpload>>,
-    /// While the upload may still turn out to be a pin with a policy.
+    /// While the upload may still turn out to be a pin with another policy.
     pub(super) undecided: Option<Undecided>,
     /// Whether that holds for each of its roots anew.
     pub(super) may_hide_a_policy: bool,
-    /// Whether this peer has left out blocks for that reason.
+    /// Whether the client has named a policy, or `none`.
+pub(super) names_policy: bool,
+/// Whether this peer has left out blocks, for lack of room to hold them back.
     pub(super) has_left_out: bool,
     in_transit: UploadInTransit,
     /// The CIDs of the last two blocks, used to skip duplicates. A file of zeros, for instance, yields the same block many
@@ -90,7 +92,7 @@ impl Upload {
             shards: None,
             undecided: None,
             may_hide_a_policy: false,
-            has_left_out: false,
+            names_policy: false, has_left_out: false,
             latest: [None; 2],
             has_sent: false,
             sent_bytes: 0,
@@ -297,7 +299,8 @@ impl Upload {
             let mut uploaded = UploadedRoot::of_add(*root, &self.request);
             uploaded.size = *size;
             uploaded.uploaded = if size.is_none() { self.sent_bytes } else { 0 };
-            let finishing = Box::pin(shards.finish(uploaded, self.is_sparse, &mut last));
+            last.allocations = shards.candidates().allocations;
+let finishing = Box::pin(shards.finish(uploaded, self.is_sparse, &mut last));
             keeping_alive(finishing, lines).await?;
             self.shards = None;
             self.reservation = None;

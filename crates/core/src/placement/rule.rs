@@ -77,14 +77,20 @@ impl Layout {
         };
         let is_forbidden =
             |peer: &PeerId| policies.iter().any(|policy| policy.objection_to(&self.peers[peer]).is_some());
-        let (forbidden, allowed) = self.peers.keys().copied().partition(is_forbidden);
+        let (forbidden, allowed): (_, BTreeSet<_>) = self.peers.keys().copied().partition(is_forbidden);
         let spread = strictest_of_each_key(policies.iter().flat_map(|policy| &policy.spread));
         let keys = Vec::from_iter(spread.iter().map(|over| over.key.as_str()));
+        let tags = if keys.is_empty() { self.default_rule.tags.clone() } else { self.values_of(&keys) };
+        let mut least_spread = Vec::from_iter(spread.iter().map(|over| over.at_least));
+        // One owner's wish for a spread yields to the peers that another one allows.
+        if policies.len() > 1 && self.policies.restrict(names) {
+            tags.spread(&Vec::from_iter(allowed.iter().copied())).limit(&mut least_spread);
+        }
         Cow::Owned(Rule {
-            tags: if keys.is_empty() { self.default_rule.tags.clone() } else { self.values_of(&keys) },
+            tags,
             allowed: self.policies.restrict(names).then_some(allowed),
             forbidden,
-            least_spread: spread.iter().map(|over| over.at_least).collect(),
+            least_spread,
             is_missing: false,
         })
     }

@@ -27,6 +27,11 @@ impl FromIterator<(PeerId, Vec<String>)> for PeerTags {
 }
 
 impl Spread {
+    /// Lowers the `least` number of values of each tag to what this spread has.
+    pub(super) fn limit(&self, least: &mut [usize]) {
+        least.iter_mut().zip(&self.0).for_each(|(least, values)| *least = (*values).min(*least));
+    }
+
     /// Returns whether it has the `least` number of values of each tag.
     pub(super) fn reaches(&self, least: &[usize]) -> bool {
         least.iter().enumerate().all(|(tag, least)| self.0.get(tag).unwrap_or(&0) >= least)

@@ -45,6 +45,12 @@ pub enum ApiError {
          another peer"
     )]
     NotReady,
+    /// The peer may lack changes on which the request depends.
+    #[error("{cause}")]
+    Behind {
+        /// Whom it has not heard from, and the remedy.
+        cause: String,
+    },
     /// Peers cannot be removed with the Merkle-CRDT, which keeps no member list (reference/rest-api.md#endpoints).
     #[error("crdt consensus component cannot remove peers")]
     CannotRemovePeers,
@@ -196,7 +202,7 @@ impl ApiError {
             }
             Self::TooManyRequests { .. } => ErrorKind::Busy,
             Self::Unsupported { .. } => ErrorKind::Unsupported,
-            Self::Stopping => ErrorKind::Unavailable,
+            Self::Stopping | Self::Behind { .. } => ErrorKind::Unavailable,
         }
     }
 }

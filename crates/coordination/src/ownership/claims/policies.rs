@@ -74,34 +74,45 @@ impl ClaimService {
         Ok(own.map(|(own, _)| own.options).filter(|options| !options.policy().is_empty()))
     }
 
-    /// Fails if `claim` and another one on its CID cannot both be served: one asks for every peer, and the other rules some out.
+    /// Fails if `claim` and the others on its CID cannot all be served, because a policy rules out too many peers.
     pub(super) async fn check_beside_other_claims(&self, claim: &Claim) -> Result<(), ApiError> {
         let policies = self.roster.policies();
         let is_restricted = |pin: &Pin| policies.restrict(pin.options.policy());
-        // A tenant has not chosen its policy, and adds no copy to a pin that is on every peer already.
-        let is_operators_wish =
-            !matches!(claim.owner, Owner::Tenant(_)) || claim.owner.shard_record().is_some();
-        let may_conflict = claim.pin.is_everywhere() || (is_operators_wish && is_restricted(&claim.pin));
-        if policies.by_name.is_empty() || !may_conflict {
+        if !policies.any_restricts_beside("") {
             return Ok(());
         }
         let mut others = self.pinset.claims_on(claim.pin.key(), None).await?;
-        others
-            .retain(|other| other.is_live() && (other.owner != claim.owner || other.source != claim.source));
+        others.retain(Claim::is_live);
+        let asks_the_same = |own: &Claim| {
+            own.pin.options.policy() == claim.pin.options.policy()
+                && own.pin.options.replication == claim.pin.options.replication
+        };
+        let is_own = |other: &mut Claim| other.owner == claim.owner && other.source == claim.source;
+        let earlier = Vec::from_iter(others.extract_if(.., is_own));
         let plain = self
             .pinset
             .pin_of(claim.pin.key())
             .await?
             .filter(|(pin, _)| !pin.is_claimed && !claim.is_operators_pin());
-        let mut pins = others.iter().map(|other| &other.pin).chain(plain.iter().map(|(pin, _)| pin));
-        let cause = match claim.pin.is_everywhere() {
-            true if pins.any(is_restricted) => {
-                "the same content is kept with a policy that rules out some peers: give a number of copies"
+        let pins = Vec::from_iter(others.iter().map(|other| &other.pin).chain(plain.iter().map(|(pin, _)| pin)));
+        // A tenant has not chosen its policy, and adds no copy to a pin that is on every peer already.
+        let is_operators_wish =
+            !matches!(claim.owner, Owner::Tenant(_)) || claim.owner.shard_record().is_some();
+        let is_everywhere_already = pins.iter().any(|pin| pin.is_everywhere());
+
+        let cause = if claim.pin.is_everywhere() && pins.iter().any(|pin| is_restricted(pin)) {
+            "the same content is kept with a policy that rules out some peers: give a number of copies"
+        } else if is_everywhere_already && is_operators_wish && is_restricted(&claim.pin) {
+            "the same content is kept on every peer for a tenant, a name or another pin: lower that replication first"
+        } else if pins.is_empty() || is_everywhere_already || earlier.iter().any(asks_the_same) {
+            return Ok(());
+        } else {
+            let mut shared = claim.pin.options.clone();
+            for pin in pins {
+                shared.replication = shared.replication.at_least(pin.options.replication);
+                shared.add_policies_of(&pin.options);
             }
-            false if pins.any(Pin::is_everywhere) => {
-                "the same content is kept on every peer for a tenant, a name or another pin: lower that replication first"
-            }
-            _ => return Ok(()),
+            return self.roster.check_shared(&shared);
         };
         Err(ApiError::Impossible { what: "follow the policy", cause: cause.to_owned() })
     }

@@ -85,8 +85,8 @@ impl NameService {
         mut edit: NameEdit,
         by: Caller,
     ) -> Result<NameReport, ApiError> {
-        if let NewContent::Cid(cid) = &content {
-            Box::pin(self.adopt_policy(&meant, cid, &mut edit)).await?;
+        self.sync_status.until_policies_are_known(&edit.pin).await?;
+if let NewContent::Cid(cid) = &content { Box::pin(self.adopt_policy(&meant, cid, &mut edit)).await?;
         }
         let must_exist = matches!(content, NewContent::Earlier(_));
         let edited = || async {
@@ -131,7 +131,7 @@ impl NameService {
 
     /// Gives a name without a policy that of the operator's pin of `cid`, which is often removed once the name keeps the content.
     async fn adopt_policy(&self, meant: &NameRef, cid: &Cid, edit: &mut NameEdit) -> Result<(), ApiError> {
-        if !meant.owner.is_operator() || !self.roster.may_hide_a_policy(&edit.pin) {
+        if !meant.owner.is_operator() || edit.pin.policy_entry().is_some() || !self.roster.policies().any_restricts_beside("") {
             return Ok(());
         }
         if self.find(meant).await?.is_some_and(|name| name.settings.metadata.contains_key(POLICY_KEY)) {

@@ -325,3 +325,41 @@ fn without_room_to_hold_an_upload_back_stored_blocks_are_left_out_and_others_are
     script(abroad, "ctl add --full --replication 1 file").fails_with("name a policy");
     assert_eq!(script(abroad, &format!("grep -rqa 'patient record' {}/blocks", base.display())).code, 1);
 }
+
+#[test]
+fn a_peer_that_was_off_keeps_to_the_policy_that_it_has_missed() {
+    let mut sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB")]);
+    let [abroad, holder] = &mut sites.cluster.members[..] else { panic!() };
+    script(abroad, SECRET_FILES).ok();
+    for (name, again) in [("whole", "add whole"), ("version", "pin add $root")] {
+        abroad.peer.stop().unwrap();
+        let add = format!("{EU_ONLY}; ctl add -Q --wait --policy eu-only {}", abroad.path(name).display());
+        let root = script(holder, &add).ok();
+        abroad.peer.start().unwrap();
+        script(abroad, &format!("root={root}; ctl {again}")).ok();
+        assert!(script(abroad, "ctl pin ls --policy eu-only").ok().contains(&root));
+    }
+    holder.peer.stop().unwrap();
+    abroad.peer.stop().unwrap();
+    abroad.peer.start().unwrap();
+    script(abroad, "ctl pin add bafkqaalb").fails_with("names no policy");
+    script(abroad, "ctl pin add --policy none bafkqaalb").ok();
+    assert!(!stores_secret(&sites, 0));
+}
+
+#[test]
+fn the_policies_of_several_owners_hold_together_or_the_later_one_is_refused() {
+    let sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB"), ("eu", Node, "1GB")]);
+    let run = |commands: &str| script(&sites.cluster.members[0], commands);
+    run("ctl policy set eu-only --only group=eu --replication 2; ctl policy set us-only --only group=us --replication 1
+        ctl policy set archive --replication 2 --spread group=2")
+    .ok();
+    run(SECRET_FILES).ok();
+    let whole = run("ctl add -Q --wait --policy eu-only whole").ok();
+    run("ctl add --full --policy archive whole; ctl add --full --policy us-only whole").ok();
+    run("ctl publish --policy eu-only site version; ctl add --full --wait --cid-version 1 --policy archive version").ok();
+    run("ctl publish --full --policy us-only other version").fails_with("kept with another policy");
+    run(&format!("ctl publish --policy us-only other /ipfs/{whole}")).fails_with("kept with another policy");
+    sites.cluster.members[0].until("all is safe", || Ok(run("ctl health content").code == 0)).unwrap();
+    assert!(!stores_secret(&sites, 0));
+}

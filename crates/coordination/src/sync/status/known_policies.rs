@@ -1,0 +1,49 @@
+//! Keeps a peer that is behind from placing content by what it knew before (reference/policies.md#requests).
+
+use super::{MOMENT, SyncStatus};
+use cluster_core::{PinOptions, ports::cluster_api::ApiError};
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// How long a request waits before it is refused.
+const REQUEST_WAITS: Duration = Duration::from_secs(10);
+
+impl SyncStatus {
+    /// Returns whether [`SyncStatus::until_policies_are_known`] has nothing to wait for.
+    pub(crate) fn knows_policies(&self) -> bool {
+        let has_just_started = || self.state.started.elapsed() < MOMENT;
+        *self.state.in_touch.borrow() && (self.roster.policies().by_name.is_empty() || !has_just_started())
+    }
+
+    /// Call this before a request with these `options` pins or stores content. While this peer was away, that content may have
+    /// got a policy, which the request would override.
+    ///
+    /// # Errors
+    /// If the request names no policy, and this peer stays behind in a cluster whose policies rule out some peers.
+    pub(crate) async fn until_policies_are_known(&self, options: &PinOptions) -> Result<(), ApiError> {
+        if self.knows_policies() || self.roster.is_follower {
+            return Ok(());
+        }
+        Box::pin(self.wait_for_policies(options)).await
+    }
+
+    async fn wait_for_policies(&self, options: &PinOptions) -> Result<(), ApiError> {
+        // The first policy may have been made meanwhile, so this wait is for every cluster.
+        self.until_in_touch(MOMENT.saturating_sub(self.state.started.elapsed())).await;
+        let may_override = options.policy_entry().is_none() && self.roster.policies().any_restricts_beside("");
+        if may_override && !self.until_in_touch(REQUEST_WAITS).await {
+            let cause = format!("the request names no policy, and its content may have one: {}", self.why_behind());
+            return Err(ApiError::Behind { cause });
+        }
+        // Otherwise a policy would rule out the peers whose metrics are on their way.
+        while !self.knows_policies() && self.state.started.elapsed() < MOMENT && !self.has_all_offers().await {
+            sleep(Duration::from_millis(50)).await;
+        }
+        Ok(())
+    }
+
+    async fn has_all_offers(&self) -> bool {
+        let eligible = self.roster.eligible(&[]);
+        self.writers().await.keys().all(|writer| eligible.contains(writer))
+    }
+}
