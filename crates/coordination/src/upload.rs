@@ -73,7 +73,8 @@ impl UploadService {
         if !request.only_hash {
             self.roster.apply_policy(&request.by.owner(), &mut request.pin, None)?;
         }
-        let may_hide_a_policy = !request.only_hash && self.roster.policies().any_restricts_beside(request.pin.policy());
+        let may_hide_a_policy =
+            !request.only_hash && self.roster.policies().any_restricts_beside(request.pin.policy());
         if request.is_sharded {
             crate::sharding::check_upload(&request)?;
         }
@@ -94,7 +95,7 @@ impl UploadService {
         let (reports, receiver) = mpsc::channel(REPORTS);
         let mut upload = Upload::new(self.clone(), request, reservation, reports.clone());
         upload.may_hide_a_policy = may_hide_a_policy;
-upload.names_policy = names_policy;
+        upload.names_policy = names_policy;
         upload.undecided = may_hide_a_policy.then(Undecided::default);
         // Polling the returned report stream drives the upload, and dropping the stream cancels it.
         let work = async move {
@@ -107,7 +108,6 @@ upload.names_policy = names_policy;
         let reports = stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver)));
         Ok(stream::select(reports, work).boxed())
     }
-
 }
 
 impl AddApi for UploadService {

@@ -131,12 +131,7 @@ impl Text for Fills<'_> {
             match peer.bytes_after {
                 _ if !peer.up => write!(out, " | DOWN")?,
                 Some(after) => write!(out, " | {} -> {}", fill(peer.bytes), fill(after))?,
-                None => write!(
-                    out,
-                    " | {} of {}",
-                    fill(peer.bytes),
-                    BinaryBytes(peer.capacity)
-                )?,
+                None => write!(out, " | {} of {}", fill(peer.bytes), BinaryBytes(peer.capacity))?,
             }
             if peer.unclaimed_bytes > 0 {
                 write!(out, " | {} unclaimed", BinaryBytes(peer.unclaimed_bytes))?;

@@ -98,6 +98,10 @@ impl PolicyService {
         let needed =
             policy.replication.map(|factors| factors.needed()).or(sets.iter().map(|(set, _)| set.min).max());
         roster.check_peers(&layout, name, needed.unwrap_or(1), &possible)?;
+        // Some of its pins share their copies with owners that have other policies.
+        for (set, _) in sets.iter().filter(|(set, _)| set.policy != name && !layout.rule(&set.policy).is_missing()) {
+            roster.check_peers(&layout, &set.policy, needed.unwrap_or(set.min), &possible)?;
+        }
         Ok(layout)
     }
 
@@ -196,7 +200,7 @@ impl PolicyService {
             if claim.is_live() && claim.pin.options.policy() == name && follows(&claim) {
                 let replication = self.roster.default_factors(&claim.owner, name);
                 let options = PinOptions { replication, ..claim.pin.options.clone() };
-                self.claims.set_policy(claim, &options).await?;
+                self.claims.set_policy(vec![claim], &options).await?;
             }
         }
         Ok(())

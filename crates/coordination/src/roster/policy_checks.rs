@@ -2,7 +2,7 @@
 
 use super::Roster;
 use cluster_core::{
-    PeerId, Pin, PinOptions, ReplicationFactors, claims::Owner, placement::Layout, 
+    PeerId, Pin, PinOptions, ReplicationFactors, claims::Owner, placement::Layout,
     ports::cluster_api::ApiError, tables::Tenants,
 };
 

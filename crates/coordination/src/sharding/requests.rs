@@ -45,7 +45,10 @@ impl PinApi for PinsWithRoots {
     fn pin_uploaded(&self, mut request: PinRequest) -> Answer<'_, ()> {
         // As in `add`: an update would replace the options of an existing pin by those of another.
         request.pin.options.pin_update = None;
-        Box::pin(async move { self.sharding.sync_status.until_policies_are_known(&request.pin.options).await?; self.sharding.pin_whole_upload(UploadedRoot::of_pin(request)).await.map(drop) })
+        Box::pin(async move {
+            self.sharding.sync_status.until_policies_are_known(&request.pin.options).await?;
+            self.sharding.pin_whole_upload(UploadedRoot::of_pin(request)).await.map(drop)
+        })
     }
 
     fn unpin(
@@ -128,7 +131,9 @@ impl PinsWithRoots {
             self.sharding.sync_status.until_policies_are_known(&request.pin.options).await?;
             let pinning: Answer<'_, _> = match request.by.tenant.clone() {
                 Some(owner) => Box::pin(self.pin_for_tenant(owner, request, is_sharded)),
-                None if is_sharded.is_some() || self.sharding.is_used() => Box::pin(self.pin_in(request, is_sharded)),
+                None if is_sharded.is_some() || self.sharding.is_used() => {
+                    Box::pin(self.pin_in(request, is_sharded))
+                }
                 None => self.whole.pin(request),
             };
             pinning.await
@@ -208,8 +213,10 @@ impl PinsWithRoots {
             &mut pin.options,
             before.as_ref().map(|(old, _)| old),
         )?;
-        pin.options = sharding.check_options(pin.options, expires_in)?;
-        sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
+        if current.as_ref().is_none_or(|record| record.options.policy() != pin.options.policy()) {
+            sharding.claims.check_beside_whole_copies(pin.key(), &pin.options).await?;
+        }
+        pin.options = sharding.check_options(pin.options, expires_in)?; sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
         let current = current.filter(|record| record.state == State::Splitting || record.layout.is_some());
         let id = current.as_ref().map_or_else(|| random().max(1), |current| current.id);
         // The job would take the whole pin for one that this request has not seen.

@@ -81,7 +81,7 @@ pub(crate) struct State {
     in_touch: watch::Sender<bool>,
     /// When `in_touch` last became true.
     since: Mutex<Instant>,
-started: Instant,
+    started: Instant,
     may_listen: watch::Sender<bool>,
 }
 
@@ -94,7 +94,7 @@ impl State {
             farewells: Mutex::default(),
             in_touch: watch::Sender::new(false),
             since: Mutex::new(Instant::now()),
-started: Instant::now(),
+            started: Instant::now(),
             may_listen: watch::Sender::new(false),
         }
     }

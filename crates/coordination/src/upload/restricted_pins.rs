@@ -40,7 +40,11 @@ impl UploadService {
 
     /// Returns whether it is proven that no restricted pin has all of `blocks`: each such pin has a complete copy on a peer that
     /// lacks most of them. One missing block is no proof, because the peer may have lost it without noticing.
-    pub(super) async fn are_in_no_restricted_pin(&self, blocks: &[Block], own: &str) -> Result<bool, ApiError> {
+    pub(super) async fn are_in_no_restricted_pin(
+        &self,
+        blocks: &[Block],
+        own: &str,
+    ) -> Result<bool, ApiError> {
         let policies = self.roster.policies();
         let mut sets = self.pinset.view(HolderSet::load_all).await?;
         sets.retain(|(set, _)| policies.restrict_beside(&set.policy, own));
@@ -81,7 +85,9 @@ impl UploadService {
         loop {
             match pages.try_next().await {
                 Ok(Some(page))
-                    if !page.iter().any(|status| policies.restrict_beside(status.pin.options.policy(), own)) => {}
+                    if !page
+                        .iter()
+                        .any(|status| policies.restrict_beside(status.pin.options.policy(), own)) => {}
                 Ok(None) => return true,
                 Ok(Some(_)) | Err(_) => return false,
             }

@@ -51,8 +51,8 @@ pub(super) struct Upload {
     /// Whether that holds for each of its roots anew.
     pub(super) may_hide_a_policy: bool,
     /// Whether the client has named a policy, or `none`.
-pub(super) names_policy: bool,
-/// Whether this peer has left out blocks, for lack of room to hold them back.
+    pub(super) names_policy: bool,
+    /// Whether this peer has left out blocks, for lack of room to hold them back.
     pub(super) has_left_out: bool,
     in_transit: UploadInTransit,
     /// The CIDs of the last two blocks, used to skip duplicates. A file of zeros, for instance, yields the same block many
@@ -92,7 +92,8 @@ impl Upload {
             shards: None,
             undecided: None,
             may_hide_a_policy: false,
-            names_policy: false, has_left_out: false,
+            names_policy: false,
+            has_left_out: false,
             latest: [None; 2],
             has_sent: false,
             sent_bytes: 0,
@@ -296,11 +297,14 @@ impl Upload {
         }
         let lines = self.keep_alive_lines();
         if let (Some(shards), Some([(root, size)])) = (&mut self.shards, pinned.as_deref()) {
+            if self.request.by.tenant.is_none() {
+                self.adding.claims.check_beside_whole_copies(PinKey::from_cid(root), &self.request.pin).await?;
+            }
             let mut uploaded = UploadedRoot::of_add(*root, &self.request);
             uploaded.size = *size;
             uploaded.uploaded = if size.is_none() { self.sent_bytes } else { 0 };
             last.allocations = shards.candidates().allocations;
-let finishing = Box::pin(shards.finish(uploaded, self.is_sparse, &mut last));
+            let finishing = Box::pin(shards.finish(uploaded, self.is_sparse, &mut last));
             keeping_alive(finishing, lines).await?;
             self.shards = None;
             self.reservation = None;

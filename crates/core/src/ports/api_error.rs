@@ -46,11 +46,11 @@ pub enum ApiError {
     )]
     NotReady,
     /// The peer may lack changes on which the request depends.
-    #[error("{cause}")]
-    Behind {
-        /// Whom it has not heard from, and the remedy.
-        cause: String,
-    },
+    #[error(
+        "this peer may lack changes, so it does not know whether the content has a policy: try again later, or ask another \
+         peer. The operator's `cluster-ctl health content` names the peers that it waits for"
+    )]
+    Behind,
     /// Peers cannot be removed with the Merkle-CRDT, which keeps no member list (reference/rest-api.md#endpoints).
     #[error("crdt consensus component cannot remove peers")]
     CannotRemovePeers,
@@ -202,7 +202,7 @@ impl ApiError {
             }
             Self::TooManyRequests { .. } => ErrorKind::Busy,
             Self::Unsupported { .. } => ErrorKind::Unsupported,
-            Self::Stopping | Self::Behind { .. } => ErrorKind::Unavailable,
+            Self::Stopping | Self::Behind => ErrorKind::Unavailable,
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::{PinOptions, ReplicationFactors, claims::Claim};
 pub struct Wanted {
     /// The factors of the shards: the highest of all who rely on them.
     pub factors: ReplicationFactors,
-    /// Their policies: those of all who rely on them.
+    /// Their policies: those of all who keep the root, in either form.
     pub policy: String,
     /// The versions of names that are whole, and rely on the shards once those have their copies.
     pub versions_to_convert: Vec<Claim>,
@@ -42,7 +42,9 @@ impl Wanted {
         let factors = asked.reduce(ReplicationFactors::at_least).unwrap_or(own_factors);
         let mut placed = PinOptions { replication: factors, ..PinOptions::default() };
         let own = (!record.is_derived || dependents().next().is_none()).then_some(&record.options);
-        for options in dependents().chain(whole_versions()).map(|claim| &claim.pin.options).chain(own) {
+        // The operator's whole pin is only an earlier or later form of its own record.
+        let is_other_owner = |claim: &&Claim| claim.owner != record.owner() && (record.is_derived || !claim.is_operators_pin());
+        for options in live().filter(is_other_owner).map(|claim| &claim.pin.options).chain(own) {
             placed.add_policies_of(options);
         }
         let has_enough_copies =

@@ -2,7 +2,7 @@
 
 use super::{ClaimService, unless_outdated};
 use cluster_core::{
-    Pin, PinKey, PinOptions,
+    Pin, PinDepth, PinKey, PinOptions, policy::Policies, shards,
     claims::{Action, Admission, Claim, Owner},
     ports::{
         cluster_api::ApiError,
@@ -85,16 +85,25 @@ impl ClaimService {
         others.retain(Claim::is_live);
         let asks_the_same = |own: &Claim| {
             own.pin.options.policy() == claim.pin.options.policy()
-                && own.pin.options.replication == claim.pin.options.replication
+                && own.pin.options.replication == claim.pin.options.replication && own.pin.kind == claim.pin.kind && own.pin.depth == claim.pin.depth
         };
         let is_own = |other: &mut Claim| other.owner == claim.owner && other.source == claim.source;
         let earlier = Vec::from_iter(others.extract_if(.., is_own));
-        let plain = self
+        let is_renewal = earlier.iter().any(asks_the_same);
+let plain = self
             .pinset
             .pin_of(claim.pin.key())
             .await?
             .filter(|(pin, _)| !pin.is_claimed && !claim.is_operators_pin());
-        let pins = Vec::from_iter(others.iter().map(|other| &other.pin).chain(plain.iter().map(|(pin, _)| pin)));
+        let sharded = self.operators_shards_beside(claim).await?;
+        if let Some(sharded) = &sharded
+            && escapes_from(&policies, claim, &sharded.options) && !is_renewal
+        {
+            let cause = "the same content is kept in shards, with a policy that a whole copy would not follow: pin it in shards";
+            return Err(ApiError::Impossible { what: "follow the policy", cause: cause.to_owned() });
+        }
+        let pins = others.iter().map(|other| &other.pin).chain(plain.iter().map(|(pin, _)| pin));
+        let pins = Vec::from_iter(pins.chain(&sharded));
         // A tenant has not chosen its policy, and adds no copy to a pin that is on every peer already.
         let is_operators_wish =
             !matches!(claim.owner, Owner::Tenant(_)) || claim.owner.shard_record().is_some();
@@ -104,7 +113,7 @@ impl ClaimService {
             "the same content is kept with a policy that rules out some peers: give a number of copies"
         } else if is_everywhere_already && is_operators_wish && is_restricted(&claim.pin) {
             "the same content is kept on every peer for a tenant, a name or another pin: lower that replication first"
-        } else if pins.is_empty() || is_everywhere_already || earlier.iter().any(asks_the_same) {
+        } else if pins.is_empty() || is_everywhere_already || is_renewal {
             return Ok(());
         } else {
             let mut shared = claim.pin.options.clone();
@@ -117,17 +126,62 @@ impl ClaimService {
         Err(ApiError::Impossible { what: "follow the policy", cause: cause.to_owned() })
     }
 
-    /// Gives a stored claim the policy in `options`, and the factors that go with that.
-    pub(crate) async fn set_policy(&self, mut claim: Claim, options: &PinOptions) -> Result<(), ApiError> {
-        let before = claim.pin.options.clone();
-        let precondition = Precondition::IfMatch(claim.etag());
-        claim.pin.options.set_policy(options.policy_entry().unwrap_or_default());
-        if !options.policy().is_empty() {
-            claim.pin.options.replication = options.replication;
+    /// Reads the operator's sharded pin of the CID of `claim`, unless the claim is the whole form of that pin.
+    async fn operators_shards_beside(&self, claim: &Claim) -> Result<Option<Pin>, ApiError> {
+        if claim.is_operators_pin() || claim.owner.shard_record().is_some() {
+            return Ok(None);
         }
-        if claim.pin.options == before {
+        let root = claim.pin.key();
+        let record = self.pinset.view(move |view| shards::read::of_operator(view, &root)).await?;
+        Ok(record.and_then(|record| record.to_pin()))
+    }
+
+    /// Fails if the operator's shards of `root` would get a policy in `options` that a tenant's whole copies do not follow.
+    pub(crate) async fn check_beside_whole_copies(&self, root: PinKey, options: &PinOptions) -> Result<(), ApiError> {
+        let policies = self.roster.policies();
+        if !policies.restrict(options.policy()) {
             return Ok(());
         }
-        unless_outdated(self.put(claim, Admission::Admitted, precondition).await)
+        let is_of_tenant = |claim: &&Claim| claim.is_live() && !claim.owner.is_operator() && claim.owner.shard_record().is_none();
+        let claims = self.pinset.claims_on(root, None).await?;
+        if claims.iter().filter(is_of_tenant).any(|claim| escapes_from(&policies, claim, options)) {
+            let cause = "a tenant keeps the same content whole, and its copies would not follow the policy of shards: pin it whole";
+            return Err(ApiError::Impossible { what: "follow the policy", cause: cause.to_owned() });
+        }
+        Ok(())
     }
+
+    /// Gives stored `claims` the policy in `options`, and the factors that go with that.
+    pub(crate) async fn set_policy(&self, claims: Vec<Claim>, options: &PinOptions) -> Result<(), ApiError> {
+        for before in claims {
+            let Some(claim) = with_policy(&before, options) else { continue };
+            unless_outdated(self.put(claim, Admission::Admitted, Precondition::IfMatch(before.etag())).await)?;
+        }
+        Ok(())
+    }
+
+    /// Fails if [`ClaimService::set_policy`] would be refused.
+    pub(crate) async fn check_policy(&self, claims: &[Claim], options: &PinOptions) -> Result<(), ApiError> {
+        for claim in Vec::from_iter(claims.iter().filter_map(|claim| with_policy(claim, options))) {
+            self.check_beside_other_claims(&claim).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns `None` if nothing changes.
+fn with_policy(before: &Claim, options: &PinOptions) -> Option<Claim> {
+    let mut claim = before.clone();
+    claim.pin.options.set_policy(options.policy_entry().unwrap_or_default());
+    if !options.policy().is_empty() {
+        claim.pin.options.replication = options.replication;
+    }
+    (claim.pin.options != before.pin.options).then_some(claim)
+}
+
+/// Returns whether `claim` asks for whole copies where the `sharded` pin of the same content forbids them. Those follow only claims,
+/// and the operator's sharded pin is none.
+fn escapes_from(policies: &Policies, claim: &Claim, sharded: &PinOptions) -> bool {
+    let is_whole = !claim.is_sharded() && claim.pin.depth != PinDepth::DIRECT;
+    is_whole && policies.restrict_beside(sharded.policy(), claim.pin.options.policy())
 }

@@ -6,7 +6,7 @@ use cluster_fetch::ReadAhead;
 use std::time::Duration;
 
 use cluster_core::{
-    Cid, PeerId, PinDepth, PinKey,
+    Cid, PeerId, PinDepth, PinKey, PinOptions,
     access::Caller,
     claims::ClaimId,
     claims::Owner,
@@ -85,8 +85,14 @@ impl NameService {
         mut edit: NameEdit,
         by: Caller,
     ) -> Result<NameReport, ApiError> {
-        self.sync_status.until_policies_are_known(&edit.pin).await?;
-if let NewContent::Cid(cid) = &content { Box::pin(self.adopt_policy(&meant, cid, &mut edit)).await?;
+        if !self.sync_status.knows_policies() {
+            let metadata = self.find(&meant).await?.map(|name| name.settings.metadata).unwrap_or_default();
+            let mut options = edit.pin.clone();
+            options.inherit_metadata(&PinOptions { metadata, ..PinOptions::default() });
+            self.sync_status.until_policies_are_known(&options).await?;
+        }
+        if let NewContent::Cid(cid) = &content {
+            Box::pin(self.adopt_policy(&meant, cid, &mut edit)).await?;
         }
         let must_exist = matches!(content, NewContent::Earlier(_));
         let edited = || async {
@@ -131,7 +137,10 @@ if let NewContent::Cid(cid) = &content { Box::pin(self.adopt_policy(&meant, cid,
 
     /// Gives a name without a policy that of the operator's pin of `cid`, which is often removed once the name keeps the content.
     async fn adopt_policy(&self, meant: &NameRef, cid: &Cid, edit: &mut NameEdit) -> Result<(), ApiError> {
-        if !meant.owner.is_operator() || edit.pin.policy_entry().is_some() || !self.roster.policies().any_restricts_beside("") {
+        if !meant.owner.is_operator()
+            || edit.pin.policy_entry().is_some()
+            || !self.roster.policies().any_restricts_beside("")
+        {
             return Ok(());
         }
         if self.find(meant).await?.is_some_and(|name| name.settings.metadata.contains_key(POLICY_KEY)) {

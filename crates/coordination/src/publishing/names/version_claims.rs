@@ -34,15 +34,13 @@ impl NameService {
         Ok(options)
     }
 
-    /// Gives the kept versions the policy of their name. Its other settings are only for new versions.
-    pub(super) async fn pass_policy_on(&self, name: &Name) -> Result<(), ApiError> {
-        let options = self.pin_options(name)?;
+    /// Reads the claims of the kept versions.
+    pub(super) async fn live_claims(&self, name: &Name) -> Result<Vec<Claim>, ApiError> {
+        let mut claims = Vec::new();
         for id in name.claims() {
-            if let Some(claim) = self.claims.get(&name.owner, id).await?.filter(Claim::is_live) {
-                self.claims.set_policy(claim, &options).await?;
-            }
+            claims.extend(self.claims.get(&name.owner, id).await?.filter(Claim::is_live));
         }
-        Ok(())
+        Ok(claims)
     }
 
     /// Makes a claim, or renews its time. Unless `holders` are given, those of the current version are preferred.

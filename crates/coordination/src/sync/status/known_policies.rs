@@ -19,7 +19,7 @@ impl SyncStatus {
     /// got a policy, which the request would override.
     ///
     /// # Errors
-    /// If the request names no policy, and this peer stays behind in a cluster whose policies rule out some peers.
+    /// If this peer stays behind, and a policy other than that of the request rules out some peers.
     pub(crate) async fn until_policies_are_known(&self, options: &PinOptions) -> Result<(), ApiError> {
         if self.knows_policies() || self.roster.is_follower {
             return Ok(());
@@ -30,13 +30,14 @@ impl SyncStatus {
     async fn wait_for_policies(&self, options: &PinOptions) -> Result<(), ApiError> {
         // The first policy may have been made meanwhile, so this wait is for every cluster.
         self.until_in_touch(MOMENT.saturating_sub(self.state.started.elapsed())).await;
-        let may_override = options.policy_entry().is_none() && self.roster.policies().any_restricts_beside("");
-        if may_override && !self.until_in_touch(REQUEST_WAITS).await {
-            let cause = format!("the request names no policy, and its content may have one: {}", self.why_behind());
-            return Err(ApiError::Behind { cause });
+        let policies = self.roster.policies();
+        let own = options.policy_entry().or(policies.default.as_deref()).unwrap_or_default();
+        if policies.any_restricts_beside(own) && !self.until_in_touch(REQUEST_WAITS).await {
+            return Err(ApiError::Behind);
         }
         // Otherwise a policy would rule out the peers whose metrics are on their way.
-        while !self.knows_policies() && self.state.started.elapsed() < MOMENT && !self.has_all_offers().await {
+        while !self.knows_policies() && self.state.started.elapsed() < MOMENT && !self.has_all_offers().await
+        {
             sleep(Duration::from_millis(50)).await;
         }
         Ok(())

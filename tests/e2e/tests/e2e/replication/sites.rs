@@ -342,8 +342,7 @@ fn a_peer_that_was_off_keeps_to_the_policy_that_it_has_missed() {
     holder.peer.stop().unwrap();
     abroad.peer.stop().unwrap();
     abroad.peer.start().unwrap();
-    script(abroad, "ctl pin add bafkqaalb").fails_with("names no policy");
-    script(abroad, "ctl pin add --policy none bafkqaalb").ok();
+    script(abroad, "ctl pin add bafkqaalb").fails_with("may lack changes");
     assert!(!stores_secret(&sites, 0));
 }
 
@@ -360,6 +359,26 @@ fn the_policies_of_several_owners_hold_together_or_the_later_one_is_refused() {
     run("ctl publish --policy eu-only site version; ctl add --full --wait --cid-version 1 --policy archive version").ok();
     run("ctl publish --full --policy us-only other version").fails_with("kept with another policy");
     run(&format!("ctl publish --policy us-only other /ipfs/{whole}")).fails_with("kept with another policy");
+    run(&format!("ctl publish --policy eu-only same /ipfs/{whole}; ctl name edit same --policy us-only")).fails_with("kept with another policy");
+    run("ctl publish same sharded").ok();
+    run("ctl policy set archive --replication 1 --only group=us --yes").fails_with("archive,eu-only needs");
     sites.cluster.members[0].until("all is safe", || Ok(run("ctl health content").code == 0)).unwrap();
+    assert!(!stores_secret(&sites, 0));
+}
+
+#[test]
+fn a_tenants_pin_in_the_other_form_takes_no_content_abroad() {
+    let sites = Sites::start("crdt", &[("us", Node, "9GB"), ("eu", Node, "1GB")]);
+    let run = |commands: &str| script(&sites.cluster.members[0], commands);
+    run(&format!("{EU_ONLY}; {SECRET_FILES}; ctl tenant create acme --replication 1")).ok();
+    let token = run("ctl token create up --tenant acme").ok();
+    let as_tenant = |command: &str| run(&format!("export CLUSTER_TOKEN={token}; ctl {command}"));
+    let sharded = run("ctl add -Q --wait --shard --policy eu-only sharded").ok();
+    as_tenant(&format!("pin add {sharded}")).fails_with("pin it in shards");
+    let whole = run("ctl add -Q --wait --policy eu-only whole").ok();
+    as_tenant(&format!("pin add --wait --shard {whole}")).ok();
+    run("echo public >public").ok();
+    let public = as_tenant("add -Q --wait public").ok();
+    run(&format!("ctl pin add --shard --policy eu-only {public}")).fails_with("pin it whole");
     assert!(!stores_secret(&sites, 0));
 }
