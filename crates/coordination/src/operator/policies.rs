@@ -99,7 +99,9 @@ impl PolicyService {
             policy.replication.map(|factors| factors.needed()).or(sets.iter().map(|(set, _)| set.min).max());
         roster.check_peers(&layout, name, needed.unwrap_or(1), &possible)?;
         // Some of its pins share their copies with owners that have other policies.
-        for (set, _) in sets.iter().filter(|(set, _)| set.policy != name && !layout.rule(&set.policy).is_missing()) {
+        for (set, _) in
+            sets.iter().filter(|(set, _)| set.policy != name && !layout.rule(&set.policy).is_missing())
+        {
             roster.check_peers(&layout, &set.policy, needed.unwrap_or(set.min), &possible)?;
         }
         Ok(layout)

@@ -216,7 +216,8 @@ impl PinsWithRoots {
         if current.as_ref().is_none_or(|record| record.options.policy() != pin.options.policy()) {
             sharding.claims.check_beside_whole_copies(pin.key(), &pin.options).await?;
         }
-        pin.options = sharding.check_options(pin.options, expires_in)?; sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
+        pin.options = sharding.check_options(pin.options, expires_in)?;
+        sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
         let current = current.filter(|record| record.state == State::Splitting || record.layout.is_some());
         let id = current.as_ref().map_or_else(|| random().max(1), |current| current.id);
         // The job would take the whole pin for one that this request has not seen.

@@ -298,7 +298,10 @@ impl Upload {
         let lines = self.keep_alive_lines();
         if let (Some(shards), Some([(root, size)])) = (&mut self.shards, pinned.as_deref()) {
             if self.request.by.tenant.is_none() {
-                self.adding.claims.check_beside_whole_copies(PinKey::from_cid(root), &self.request.pin).await?;
+                self.adding
+                    .claims
+                    .check_beside_whole_copies(PinKey::from_cid(root), &self.request.pin)
+                    .await?;
             }
             let mut uploaded = UploadedRoot::of_add(*root, &self.request);
             uploaded.size = *size;

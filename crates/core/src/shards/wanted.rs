@@ -43,7 +43,9 @@ impl Wanted {
         let mut placed = PinOptions { replication: factors, ..PinOptions::default() };
         let own = (!record.is_derived || dependents().next().is_none()).then_some(&record.options);
         // The operator's whole pin is only an earlier or later form of its own record.
-        let is_other_owner = |claim: &&Claim| claim.owner != record.owner() && (record.is_derived || !claim.is_operators_pin());
+        let is_other_owner = |claim: &&Claim| {
+            claim.owner != record.owner() && (record.is_derived || !claim.is_operators_pin())
+        };
         for options in live().filter(is_other_owner).map(|claim| &claim.pin.options).chain(own) {
             placed.add_policies_of(options);
         }

@@ -2,12 +2,14 @@
 
 use super::{ClaimService, unless_outdated};
 use cluster_core::{
-    Pin, PinDepth, PinKey, PinOptions, policy::Policies, shards,
+    Pin, PinDepth, PinKey, PinOptions,
     claims::{Action, Admission, Claim, Owner},
+    policy::Policies,
     ports::{
         cluster_api::ApiError,
         consensus::{Operation, OperationKind, Precondition},
     },
+    shards,
 };
 
 impl ClaimService {
@@ -85,19 +87,22 @@ impl ClaimService {
         others.retain(Claim::is_live);
         let asks_the_same = |own: &Claim| {
             own.pin.options.policy() == claim.pin.options.policy()
-                && own.pin.options.replication == claim.pin.options.replication && own.pin.kind == claim.pin.kind && own.pin.depth == claim.pin.depth
+                && own.pin.options.replication == claim.pin.options.replication
+                && own.pin.kind == claim.pin.kind
+                && own.pin.depth == claim.pin.depth
         };
         let is_own = |other: &mut Claim| other.owner == claim.owner && other.source == claim.source;
         let earlier = Vec::from_iter(others.extract_if(.., is_own));
         let is_renewal = earlier.iter().any(asks_the_same);
-let plain = self
+        let plain = self
             .pinset
             .pin_of(claim.pin.key())
             .await?
             .filter(|(pin, _)| !pin.is_claimed && !claim.is_operators_pin());
         let sharded = self.operators_shards_beside(claim).await?;
         if let Some(sharded) = &sharded
-            && escapes_from(&policies, claim, &sharded.options) && !is_renewal
+            && escapes_from(&policies, claim, &sharded.options)
+            && !is_renewal
         {
             let cause = "the same content is kept in shards, with a policy that a whole copy would not follow: pin it in shards";
             return Err(ApiError::Impossible { what: "follow the policy", cause: cause.to_owned() });
@@ -137,12 +142,18 @@ let plain = self
     }
 
     /// Fails if the operator's shards of `root` would get a policy in `options` that a tenant's whole copies do not follow.
-    pub(crate) async fn check_beside_whole_copies(&self, root: PinKey, options: &PinOptions) -> Result<(), ApiError> {
+    pub(crate) async fn check_beside_whole_copies(
+        &self,
+        root: PinKey,
+        options: &PinOptions,
+    ) -> Result<(), ApiError> {
         let policies = self.roster.policies();
         if !policies.restrict(options.policy()) {
             return Ok(());
         }
-        let is_of_tenant = |claim: &&Claim| claim.is_live() && !claim.owner.is_operator() && claim.owner.shard_record().is_none();
+        let is_of_tenant = |claim: &&Claim| {
+            claim.is_live() && !claim.owner.is_operator() && claim.owner.shard_record().is_none()
+        };
         let claims = self.pinset.claims_on(root, None).await?;
         if claims.iter().filter(is_of_tenant).any(|claim| escapes_from(&policies, claim, options)) {
             let cause = "a tenant keeps the same content whole, and its copies would not follow the policy of shards: pin it whole";
@@ -155,7 +166,9 @@ let plain = self
     pub(crate) async fn set_policy(&self, claims: Vec<Claim>, options: &PinOptions) -> Result<(), ApiError> {
         for before in claims {
             let Some(claim) = with_policy(&before, options) else { continue };
-            unless_outdated(self.put(claim, Admission::Admitted, Precondition::IfMatch(before.etag())).await)?;
+            unless_outdated(
+                self.put(claim, Admission::Admitted, Precondition::IfMatch(before.etag())).await,
+            )?;
         }
         Ok(())
     }

@@ -218,7 +218,10 @@ impl NameService {
             let policy_of = |name: &Name| name.settings.metadata.get(POLICY_KEY).cloned();
             let has_new_policy = before.as_ref().is_some_and(|before| policy_of(before) != policy_of(&name));
             if has_new_policy {
-                Box::pin(self.claims.check_policy(&self.live_claims(&name).await?, &self.pin_options(&name)?)).await?;
+                Box::pin(
+                    self.claims.check_policy(&self.live_claims(&name).await?, &self.pin_options(&name)?),
+                )
+                .await?;
             }
             let has_moved = name.current() != before.as_ref().and_then(Name::current);
             let mut writes = if has_moved { self.sign(&name).await? } else { Vec::new() };
@@ -235,7 +238,8 @@ impl NameService {
             }
             // The name's other settings are only for new versions.
             if has_new_policy {
-                Box::pin(self.claims.set_policy(self.live_claims(&name).await?, &self.pin_options(&name)?)).await?;
+                Box::pin(self.claims.set_policy(self.live_claims(&name).await?, &self.pin_options(&name)?))
+                    .await?;
             }
             // The request may have begun before `tenant rm` looked for names.
             if before.is_none() && !name.owner.is_operator() {

@@ -359,7 +359,8 @@ fn the_policies_of_several_owners_hold_together_or_the_later_one_is_refused() {
     run("ctl publish --policy eu-only site version; ctl add --full --wait --cid-version 1 --policy archive version").ok();
     run("ctl publish --full --policy us-only other version").fails_with("kept with another policy");
     run(&format!("ctl publish --policy us-only other /ipfs/{whole}")).fails_with("kept with another policy");
-    run(&format!("ctl publish --policy eu-only same /ipfs/{whole}; ctl name edit same --policy us-only")).fails_with("kept with another policy");
+    run(&format!("ctl publish --policy eu-only same /ipfs/{whole}; ctl name edit same --policy us-only"))
+        .fails_with("kept with another policy");
     run("ctl publish same sharded").ok();
     run("ctl policy set archive --replication 1 --only group=us --yes").fails_with("archive,eu-only needs");
     sites.cluster.members[0].until("all is safe", || Ok(run("ctl health content").code == 0)).unwrap();
