@@ -155,6 +155,22 @@ impl PolicyService {
         unmatched.map(|tag| format!("no peer has the tag {tag}")).chain(ignoring).collect()
     }
 
+    /// Fails if `policy` begins to rule out peers for a sharded root whose whole copies do not follow it.
+    async fn check_sharded_roots(&self, name: &str, policy: &Policy) -> Result<(), ApiError> {
+        let mut policies = Policies::clone(&self.roster.policies());
+        let before = policies.by_name.insert(name.to_owned(), policy.clone());
+        if !policy.is_restrictive() || before.is_none_or(|before| before.is_restrictive()) {
+            return Ok(());
+        }
+        for record in self.claims.pinset.view(shards::read::all).await? {
+            let has_it = record.is_live() && !record.is_derived && record.options.policy() == name;
+            if let Some(root) = record.to_pin().filter(|_| has_it) {
+                self.claims.check_beside_whole_copies(root.key(), &root.options, &policies).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Gives all pins of the policy `name` its `factors`. Those that have them are skipped, so repeating this resumes it.
     async fn pass_factors_on(&self, name: String, factors: ReplicationFactors) -> Result<(), ApiError> {
         let pinset = &self.claims.pinset;
@@ -270,7 +286,8 @@ impl PlacementApi for PolicyService {
             let layout = self
                 .check(&name, &policy, &sets)
                 .map_err(|cause| ApiError::Impossible { what: "set the policy", cause })?;
-            let change = Box::pin(self.describe_change(&policy, &sets, &layout)).await?;
+            Box::pin(self.check_sharded_roots(&name, &policy)).await?;
+let change = Box::pin(self.describe_change(&policy, &sets, &layout)).await?;
             if is_dry_run {
                 return Ok(change);
             }

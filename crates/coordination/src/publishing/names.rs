@@ -119,13 +119,16 @@ impl NameApi for NameService {
     }
 
     fn follow(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport> {
-        Box::pin(self.begin_to_follow(name, edit, by))
+        Box::pin(async move {
+            self.sync_status.until_policies_can_be_replaced().await?;
+            self.begin_to_follow(name, edit, by).await
+        })
     }
 
     fn edit(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport> {
         Box::pin(async move {
-            self.catch_up().await?;
-            let edit = |name: &mut _| self.apply(&edit, name);
+            self.sync_status.until_policies_can_be_replaced().await?;
+self.catch_up().await?; let edit = |name: &mut _| self.apply(&edit, name);
             self.report(self.change_by(Some(&by), &self.existing(&name).await?, &edit).await?.0, None).await
         })
     }

@@ -214,7 +214,7 @@ impl PinsWithRoots {
             before.as_ref().map(|(old, _)| old),
         )?;
         if current.as_ref().is_none_or(|record| record.options.policy() != pin.options.policy()) {
-            sharding.claims.check_beside_whole_copies(pin.key(), &pin.options).await?;
+            sharding.claims.check_shards_beside_claims(pin.key(), &pin.options).await?;
         }
         pin.options = sharding.check_options(pin.options, expires_in)?;
         sharding.check_change(&by, before.as_ref().map(|(pin, _)| pin), &pin)?;
@@ -255,7 +255,7 @@ impl PinsWithRoots {
         let joining = sharding.edit(&record, Form::Whole, request.pin.options.clone()).await?;
         let pinned = self.whole.pin(request).await;
         // The job would keep the shards too, but with the refused options.
-        if matches!(pinned, Err(ApiError::Submit(SubmitError::Rejected(_)))) {
+        if matches!(pinned, Err(ApiError::Submit(SubmitError::Rejected(_)) | ApiError::Impossible { .. })) {
             unless_outdated(sharding.edit(&joining, Form::Shards, record.options).await)?;
         }
         pinned

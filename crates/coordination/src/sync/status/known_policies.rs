@@ -1,7 +1,7 @@
 //! Keeps a peer that is behind from placing content by what it knew before (reference/policies.md#requests).
 
 use super::{MOMENT, SyncStatus};
-use cluster_core::{PinOptions, ports::cluster_api::ApiError};
+use cluster_core::{PinOptions, policy::NO_POLICY, ports::cluster_api::ApiError};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -25,6 +25,13 @@ impl SyncStatus {
             return Ok(());
         }
         Box::pin(self.wait_for_policies(options)).await
+    }
+
+    /// Like [`SyncStatus::until_policies_are_known`], for a request that writes back a policy as this peer knows it.
+    pub(crate) async fn until_policies_can_be_replaced(&self) -> Result<(), ApiError> {
+        let mut options = PinOptions::default();
+        options.set_policy(NO_POLICY);
+        self.until_policies_are_known(&options).await
     }
 
     async fn wait_for_policies(&self, options: &PinOptions) -> Result<(), ApiError> {
