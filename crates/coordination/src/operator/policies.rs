@@ -287,7 +287,7 @@ impl PlacementApi for PolicyService {
                 .check(&name, &policy, &sets)
                 .map_err(|cause| ApiError::Impossible { what: "set the policy", cause })?;
             Box::pin(self.check_sharded_roots(&name, &policy)).await?;
-let change = Box::pin(self.describe_change(&policy, &sets, &layout)).await?;
+            let change = Box::pin(self.describe_change(&policy, &sets, &layout)).await?;
             if is_dry_run {
                 return Ok(change);
             }

@@ -128,7 +128,8 @@ impl NameApi for NameService {
     fn edit(&self, name: NameRef, edit: NameEdit, by: Caller) -> Answer<'_, NameReport> {
         Box::pin(async move {
             self.sync_status.until_policies_can_be_replaced().await?;
-self.catch_up().await?; let edit = |name: &mut _| self.apply(&edit, name);
+            self.catch_up().await?;
+            let edit = |name: &mut _| self.apply(&edit, name);
             self.report(self.change_by(Some(&by), &self.existing(&name).await?, &edit).await?.0, None).await
         })
     }

@@ -300,7 +300,11 @@ impl Upload {
             if self.request.by.tenant.is_none() {
                 self.adding
                     .claims
-                    .check_beside_whole_copies(PinKey::from_cid(root), &self.request.pin, &self.adding.roster.policies())
+                    .check_beside_whole_copies(
+                        PinKey::from_cid(root),
+                        &self.request.pin,
+                        &self.adding.roster.policies(),
+                    )
                     .await?;
             }
             let mut uploaded = UploadedRoot::of_add(*root, &self.request);

@@ -142,25 +142,40 @@ impl ClaimService {
     }
 
     /// Fails if the operator's shards of `root` cannot have these `options` beside the claims of tenants and names.
-    pub(crate) async fn check_shards_beside_claims(&self, root: PinKey, options: &PinOptions) -> Result<(), ApiError> {
+    pub(crate) async fn check_shards_beside_claims(
+        &self,
+        root: PinKey,
+        options: &PinOptions,
+    ) -> Result<(), ApiError> {
         let policies = self.roster.policies();
         if !policies.any_restricts_beside("") {
             return Ok(());
         }
         self.check_beside_whole_copies(root.clone(), options, &policies).await?;
         let mut others = self.pinset.claims_on(root, None).await?;
-        others.retain(|claim| claim.is_live() && !claim.is_operators_pin() && claim.owner.shard_record().is_none());
+        others.retain(|claim| {
+            claim.is_live() && !claim.is_operators_pin() && claim.owner.shard_record().is_none()
+        });
         let mut shared = options.clone();
         others.iter().for_each(|claim| shared.add_policies_of(&claim.pin.options));
         if shared.policy() == options.policy() { Ok(()) } else { self.roster.check_shared(&shared) }
     }
 
     /// Fails if a tenant keeps `root` whole, and its copies would not follow the `policies` that the operator's shards have in `options`.
-    pub(crate) async fn check_beside_whole_copies(&self, root: PinKey, options: &PinOptions, policies: &Policies) -> Result<(), ApiError> {
-        let is_of_tenant = |claim: &&Claim| claim.is_live() && !claim.owner.is_operator() && claim.owner.shard_record().is_none();
+    pub(crate) async fn check_beside_whole_copies(
+        &self,
+        root: PinKey,
+        options: &PinOptions,
+        policies: &Policies,
+    ) -> Result<(), ApiError> {
+        let is_of_tenant = |claim: &&Claim| {
+            claim.is_live() && !claim.owner.is_operator() && claim.owner.shard_record().is_none()
+        };
         let claims = self.pinset.claims_on(root.clone(), None).await?;
         if claims.iter().filter(is_of_tenant).any(|claim| escapes_from(policies, claim, options)) {
-            let cause = format!("a tenant keeps {root} whole, and its copies would not follow the policy of shards: pin it whole");
+            let cause = format!(
+                "a tenant keeps {root} whole, and its copies would not follow the policy of shards: pin it whole"
+            );
             return Err(ApiError::Impossible { what: "follow the policy", cause });
         }
         Ok(())

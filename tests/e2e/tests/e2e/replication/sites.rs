@@ -343,7 +343,7 @@ fn a_peer_that_was_off_keeps_to_the_policy_that_it_has_missed() {
     abroad.peer.stop().unwrap();
     abroad.peer.start().unwrap();
     script(abroad, "ctl pin add bafkqaalb").fails_with("may lack changes");
-script(abroad, "ctl name edit site --keep 5").fails_with("may lack changes");
+    script(abroad, "ctl name edit site --keep 5").fails_with("may lack changes");
     assert!(!stores_secret(&sites, 0));
 }
 
@@ -382,10 +382,12 @@ fn a_tenants_pin_in_the_other_form_takes_no_content_abroad() {
     run("echo public >public").ok();
     let public = as_tenant("add -Q --wait public").ok();
     run(&format!("ctl pin add --shard --policy eu-only {public}")).fails_with("pin it whole");
-    run(&format!("ctl policy set soft --replication 1; ctl pin add --wait --shard --policy soft {public}")).ok();
+    run(&format!("ctl policy set soft --replication 1; ctl pin add --wait --shard --policy soft {public}"))
+        .ok();
     run("ctl policy set soft --replication 1 --only group=eu --yes").fails_with("pin it whole");
 
-    run(&format!("ctl policy set us-only --replication 1 --only group=us; ctl publish site /ipfs/{sharded}")).ok();
+    run(&format!("ctl policy set us-only --replication 1 --only group=us; ctl publish site /ipfs/{sharded}"))
+        .ok();
     for change in ["edit", "add --shard=false"] {
         run(&format!("ctl pin {change} --policy us-only {sharded}")).fails_with("kept with another policy");
     }
