@@ -79,6 +79,14 @@ impl Archive {
         lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
+    /// An upload may join a small shard with an earlier one, and lists both until the joined one has its copies.
+    fn final_shards(&self) -> Vec<Shard> {
+        let bytes = || json(self.peer(), &format!("/pins/{}", self.root))["shards"]["bytes"].as_u64();
+        let is_final = || Ok(bytes() == Some(self.shards().iter().map(|shard| shard.size).sum()));
+        self.peer().until("only the shards of the manifest are listed", is_final).unwrap();
+        self.shards()
+    }
+
     /// Waits until the stored pinset, with shards, has so many pins.
     #[track_caller]
     fn until_pins(&self, count: usize) {
@@ -225,7 +233,7 @@ fn a_new_version_keeps_the_shards_that_have_not_changed() {
     let before = archive.shards();
     archive.run("head -c 20KB /dev/urandom >archive/parts/ab");
     archive = archive.added(1);
-    let after = archive.shards();
+    let after = archive.final_shards();
     let kept = Vec::from_iter(after.iter().filter(|shard| before.contains(shard)));
     assert!(
         before.len() - kept.len() <= 4 && kept.iter().map(|it| it.size).sum::<u64>() > 2_800_000,
@@ -240,8 +248,8 @@ fn a_new_version_keeps_the_shards_that_have_not_changed() {
     archive.run(&format!("ctl pin update --wait $ROOT {new}; ctl pin rm $ROOT"));
     archive.root = new;
     let cids = |shards: &[Shard]| BTreeSet::from_iter(shards.iter().map(|it| it.cid.to_string()));
-    assert!(cids(&after).difference(&cids(&archive.shards())).count() <= 4);
-    archive.until_pins(archive.shards().len());
+    assert!(cids(&after).difference(&cids(&archive.final_shards())).count() <= 4);
+    archive.until_pins(archive.final_shards().len());
     archive.assert_readable();
 }
 

@@ -38,7 +38,7 @@ fn a_repeated_upload_reuses_its_shards_and_leaves_no_others() {
     archive.root = archive.run(&add);
     let sent = proxy.reset().uploaded;
     assert!(sent < SIZE * 2 / 3, "{sent}");
-    archive.until_pins(archive.shards().len());
+    archive.until_pins(archive.final_shards().len());
     archive.assert_readable();
 }
 

@@ -47,7 +47,7 @@ fn a_stream_that_was_added_twice_keeps_no_space(consensus: &'static str, copies:
     let new = archive.run(&format!("echo more >>archive/film; {add}"));
     archive.run("ctl pin rm $ROOT");
     archive.root = new;
-    let second = archive.shards();
+    let second = archive.final_shards();
     assert!(second.iter().any(|shard| first.iter().any(|old| old.cid == shard.cid)), "{first:?} {second:?}");
     archive.until_pins(second.len());
     archive.collect();
@@ -101,7 +101,7 @@ fn a_version_that_a_cut_off_writer_adds_keeps_the_shards_of_a_removed_root() {
     witness.peer.start().unwrap();
     archive.root = root;
     archive.until("test \"$(ctl pin ls | cut -d ' ' -f 1)\" = $ROOT; ctl health content $ROOT");
-    let new = archive.shards();
+    let new = archive.final_shards();
     assert!(new.iter().any(|shard| old.iter().any(|earlier| earlier.cid == shard.cid)), "{old:?} {new:?}");
     archive.until_pins(new.len());
     archive.collect();
